@@ -16,7 +16,7 @@ from tests.unit.docs.pages import find_files
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
 GUIDE_FILES = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))
-LISTED_OUTCOME = re.compile(r"^(\w+)(?: \(allowed\))?  +\S+@", re.MULTILINE)
+LISTED_OUTCOME = re.compile(r"^(\w+)(?: \(allowed\))?  +.+  \S+@", re.MULTILINE)
 READER_FILES = {
     "orders.txt": "services/orders.jsonl",
     "sink.py": "services/postgres_billing.py",

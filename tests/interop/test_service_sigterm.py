@@ -24,6 +24,9 @@ def test_commit_at_shutdown_loses_the_held_write(command):
     report = every_fault(command, faults=SIGTERM, **SERVICE_OPTIONS)
 
     assert [(result.shown, result.delivery.lost) for result in report.results] == [("lost 3/3", 1)], report
+    signal, commit, *_ = (event for event in report.results[0].events if event.is_marked or event.loss)
+    assert "gets SIGTERM" in signal.text, report
+    assert commit.loss, report
 
 
 @pytest.mark.parametrize("variant", ["full-flush", "transactional", "auto-commit", "no-handler"])

@@ -14,6 +14,7 @@ from rich.text import Text
 
 from kafkaproto.tools.runner import visible
 from kafkaupgrade.text.wording import format_count
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.report.monitor import Monitor, Progress
 from mockcontroller.failure_points.report.results import Result, describe_outcome
@@ -57,7 +58,9 @@ class _Display(Monitor):
 
     def show_case(self, result: Result, progress: Progress) -> None:
         if self._is_application:
-            verdict = f"{result.shown} (allowed)" if result.is_tolerated else result.shown
+            # Any other difference is usually a risk, which only the report can tell.
+            remark = "allowed" if result.outcome is Outcome.DUPLICATED else "see the report"
+            verdict = f"{result.shown} ({remark})" if result.is_tolerated else result.shown
             self._print(f"[{progress.done}/{progress.total}] {result.name}: {verdict}", "" if result.right else "red")
 
     def _show_progress(self, progress: Progress) -> None:

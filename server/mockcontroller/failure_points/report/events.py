@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -38,10 +37,7 @@ class Event(NamedTuple):
     error: str | None = None
     has_failed: bool = False
     """Whether it has got an error or no response, or has aborted a transaction."""
-    passed_inputs: Sequence[str] = ()
-    """The places of the lost inputs that it has committed."""
-
-    def describe_loss(self) -> str:
-        """Return a predicate that names the ``passed_inputs``."""
-        first, *others = self.passed_inputs
-        return f"commits past the lost record at {first}" + (f", and {len(others):,} more" if others else "")
+    loss: str = ""
+    """If it has committed a lost input, a predicate that says so."""
+    is_marked: bool = False
+    """Whether a chart explains it, even if it is neither a fault nor such a commit."""

@@ -49,9 +49,14 @@ def state_verdict(report: Report) -> Label:
     if report.failing_risks:
         return Label(f"{subject} fails by --fail-on, with {_name_risks(report.failing_risks)}.", Tone.BAD)
     if report.error is not None:
-        return Label("There is no verdict, since the trial is incomplete.", Tone.BAD)
-    passed_count = sum(result.is_counted for result in report.results)
+        return Label("There is no verdict.", Tone.BAD)
+    # A case that has lost records or stopped fails no job if that is a risk, but it is no pass either.
+    doubtful = [result for result in report.results if _is_doubtful(result, report)]
+    passed_count = sum(result.is_counted for result in report.results) - len(doubtful)
     sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}"
+    if doubtful:
+        clauses = " and ".join(f"{_PREDICATES[outcome]} in {count}" for outcome, count in _count_outcomes(doubtful))
+        return Label(f"{sentence}, but {clauses}, so you must judge {_name_risks(report.risks)}.", Tone.WARNING)
     if report.risks:
         return Label(f"{sentence}, but has {_name_risks(report.risks)}.", Tone.WARNING)
     return Label(f"{sentence}.", Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
@@ -62,14 +67,16 @@ def qualify_verdict(report: Report) -> Iterator[str]:
     if report.error is not None:
         first_line, _, _ = report.error.partition("\n")
         yield f"Error: {first_line.rstrip('.:')}."
-    for outcome, count in _count_outcomes([result for result in report.results if result.is_tolerated]):
-        yield f"It {_PREDICATES[outcome]} in {format_count(count, 'passed case')}."
+    allowed = [result for result in report.results if result.is_tolerated and not _is_doubtful(result, report)]
+    for outcome, count in _count_outcomes(allowed):
+        yield f"It {_PREDICATES[outcome]} in {format_count(count, 'case')}, where that is allowed."
     if unmet_count := sum(not result.is_counted for result in report.results):
         yield f"{format_count(unmet_count, 'case')} tested nothing."
     if report.not_run:
         yield f"{format_count(len(report.not_run), 'further case')} did not run."
     if not report.wrong and report.error is None:
-        yield "The end of this report says what was not checked."
+        warnings = f"{format_count(len(report.notes), 'warning')} and " if report.notes else ""
+        yield f"See {warnings}what was not tried, at the end."
 
 
 def label_result(result: Result, report: Report) -> Label:
@@ -87,7 +94,16 @@ def label_result(result: Result, report: Report) -> Label:
 
 def explain_case(result: Result) -> str:
     """Return what an application's case has done, or was to do."""
-    return result.description if result.is_counted else f"not tested: {result.description}"
+    if not result.is_counted:
+        return f"not tested: {result.description}"
+    if result.delivery is not None and not result.delivery.triggered:
+        return f"{result.description} (this did not take full effect)"
+    return result.description
+
+
+def _is_doubtful(result: Result, report: Report) -> bool:
+    has_risk = any(result.name in risk.cases for risk in report.risks)
+    return has_risk and result.is_tolerated and result.outcome is not Outcome.DUPLICATED
 
 
 def _describe_wrong_cases(report: Report) -> str:

@@ -24,13 +24,17 @@ from mockcontroller.failure_points.report.results import MAX_SHOWN_ITEMS, Report
 if TYPE_CHECKING:
     from rich.console import Console
 
+_GAP = 2
 _STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUTED: "dim"}
 
 
 def print_report(report: Report, console: Console, commands: Mapping[str, str]) -> None:
     """Print a report. ``commands`` reproduce each case, by its name."""
-    list_blocks = _list_admin_blocks if report.record_count is None else _list_application_blocks
-    for block in list_blocks(report, commands):
+    if report.record_count is None:
+        blocks = _list_admin_blocks(report, commands)
+    else:
+        blocks = _list_application_lines(report, commands, console.width)
+    for block in blocks:
         # A line that the terminal wraps can still be copied whole.
         console.print(block, soft_wrap=isinstance(block, Text))
     style = "bold red" if report.wrong or report.error or report.failing_risks else "bold green"
@@ -49,7 +53,7 @@ def _list_admin_blocks(report: Report, commands: Mapping[str, str]) -> Iterator[
     yield Text()
 
 
-def _list_application_blocks(report: Report, commands: Mapping[str, str]) -> Iterator[Text | Table]:
+def _list_application_lines(report: Report, commands: Mapping[str, str], width: int) -> Iterator[Text]:
     verdict = state_verdict(report)
     yield Text(verdict.text, f"bold {_STYLES[verdict.tone]}")
     if qualification := " ".join(qualify_verdict(report)):
@@ -60,9 +64,9 @@ def _list_application_blocks(report: Report, commands: Mapping[str, str]) -> Ite
         yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.message)
     if report.results:
         yield Text()
-        yield _build_list(report)
+        yield from _list_cases(report, width)
     for note in report.notes:
-        yield Text.assemble("\n", ("warning:", "bold"), " ", note)
+        yield Text.assemble("\n", ("warning:", "yellow"), " ", note)
     yield Text()
     yield from map(Text, report.coverage_lines)
 
@@ -81,24 +85,22 @@ def _list_case_lines(result: Result, commands: Mapping[str, str]) -> Iterator[Te
         yield Text(f"  {commands[result.name]}")
 
 
-def _create_table() -> Table:
-    return Table(box=None, pad_edge=False, padding=(0, 2, 0, 0))
-
-
-def _build_list(report: Report) -> Table:
-    table = _create_table()
-    for heading in ("result", "case", "what happens"):
-        table.add_column(heading, overflow="fold")
-    for result in report.results:
-        label = label_result(result, report)
-        table.add_row(Text(label.text, _STYLES[label.tone]), Text(result.name), Text(explain_case(result)))
-    return table
+def _list_cases(report: Report, width: int) -> Iterator[Text]:
+    """Yield a line for each case, or two if they do not fit, so that its name can be copied."""
+    labels = [label_result(result, report) for result in report.results]
+    label_width = max(len(label.text) for label in labels) + _GAP
+    text_width = max(len(explain_case(result)) for result in report.results) + _GAP
+    fits = label_width + text_width + max(len(result.name) for result in report.results) <= width
+    for label, result in zip(labels, report.results, strict=True):
+        text = explain_case(result)
+        text = text.ljust(text_width) if fits else f"{text}\n{' ' * label_width}"
+        yield Text.assemble((label.text.ljust(label_width), _STYLES[label.tone]), text, (result.name, "dim"))
 
 
 def _build_table(cells: dict[tuple[str, str], Text]) -> Table:
     points = dict.fromkeys(point for point, _ in cells)
     faults = dict.fromkeys(fault for _, fault in cells)
-    table = _create_table()
+    table = Table(box=None, pad_edge=False, padding=(0, _GAP, 0, 0))
     for heading in ("request", *faults):
         table.add_column(heading, no_wrap=True)
     for point in points:

@@ -27,12 +27,13 @@ def add_times(attempts):
         yield attempt._replace(start_time=start_time, end_time=next(clock))
 
 
-def build_result(name=CRASH, records=INPUTS, *, write_count=2, restart_count=1, **fields):
+def build_result(name=CRASH, records=INPUTS, *, write_count=2, restart_count=1, signal_time=None, **fields):
     attempts = [
         build_attempt("Fetch", "Fetch", "OffsetCommit", build_request("Produce", None), has_crashed=True),
         *(build_attempt(exit_code=1) for _ in range(restart_count - 1)),
         build_attempt("Fetch", *["OffsetCommit", "Produce"] * write_count, output=MARKUP),
     ]
+    attempts[0] = attempts[0]._replace(signal_time=signal_time)
     commits = [Commit(Point("OffsetCommit", nth), INPUT_TOPIC, 0, range(nth)) for nth in (1, 2, 3)]
     deliveries = {Point("Fetch", 2), Point("Fetch", 3)}
     run = build_run(records, *add_times(attempts), inputs=INPUTS, commits=commits, deliveries=deliveries, **fields)

@@ -76,6 +76,20 @@ def test_chart_marks_the_commit_the_fault_and_the_restart(show):
     assert find(".traffic .bad")[0].get_attribute("cx") == find(".mark.bad circle")[0].get_attribute("cx")
 
 
+def test_sigterm_precedes_the_commit_of_a_shutdown(show):
+    result = build_loss(signal_time=1000.0025)
+
+    signal, commit, *_ = read(show(result)("figcaption li"))
+
+    assert signal.startswith("the application gets SIGTERM")
+    assert commit.startswith("OffsetCommit#1")
+    assert result.delivery.timeline[:2] == ["the application gets SIGTERM", "OffsetCommit#1 at broker 1: ok"]
+
+
+def test_chart_says_if_it_omits_restarts(show):
+    assert "Later stops and restarts" in show(build_loss(restart_count=12))("figcaption")[0].text
+
+
 def test_chart_has_the_calls_to_a_dependency_and_their_fault(show):
     (dependency,) = DeliverySettings(dependency=["127.0.0.1:1=127.0.0.1:2"]).list_dependencies()
     calls = CallLog(dependency, [Call(50, 0.0, Phase.WORK, wall_time=1000.0022)])
@@ -84,7 +98,7 @@ def test_chart_has_the_calls_to_a_dependency_and_their_fault(show):
     find = show(build_loss(name="outage@Dependency#1", call_logs=[calls], interventions=[outage]))
 
     assert read(find("figcaption li"))[0].startswith("the runner resets the connections")
-    assert find(".traffic .failed")[0].get_attribute("textContent") == "Dependency#1: no response"
+    assert find(".traffic .failed")[0].get_attribute("textContent") == "Dependency#1: failed"
 
 
 def test_requests_have_their_numbers_the_fault_and_the_restart(show, browser):
@@ -125,5 +139,5 @@ def test_long_run_keeps_few_events_and_all_that_explain_it():
     result = build_loss(name="crash=before@Produce#2000", write_count=3000)
 
     assert len(result.events) < 1000
-    marked = [str(event.point) for event in result.events if event.is_fault or event.passed_inputs]
+    marked = [str(event.point) for event in result.events if event.is_fault or event.loss]
     assert marked == ["OffsetCommit#1", "Produce#2000"]

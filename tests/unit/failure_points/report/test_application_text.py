@@ -40,11 +40,15 @@ def test_interrupted_trial_is_no_pass():
     assert lines[1] == "Error: interrupted. 1 further case did not run."
 
 
-def test_loss_that_is_only_a_risk_follows_the_verdict():
+def test_loss_that_is_only_a_risk_is_no_pass():
     text = str(build_report(LOST._replace(wrong=0), risks=[RISK._replace(cases=[CRASH])]))
 
-    assert text.splitlines()[1].startswith("It loses records in 1 passed case.")
-    assert f"lost (risk)  {CRASH}" in text
+    assert text.startswith("The application passes 0 of 1 case, but loses records in 1, so you must judge 1 risk")
+    assert "lost (risk)  it is killed" in text
+
+
+def test_pass_points_to_its_warnings():
+    assert str(build_report(OK, warnings=["slow"])).splitlines()[1].startswith("See 1 warning and")
 
 
 def test_wrong_cases_and_risks_precede_the_list_and_the_totals_are_last():
@@ -59,9 +63,13 @@ def test_list_says_what_each_case_did():
     pair = OK._replace(case=(*OK.case, *LOST.case))
     text = " ".join(str(build_report(build_result(records=INPUTS * 2), NOT_MET, pair)).split())
 
-    assert f"duplicated (allowed) {CRASH} it is killed before the broker gets write 1" in text
-    assert f"not-met {CRASH} not tested: it is killed" in text
-    assert f"ok {OK.name}+{CRASH}" in text
+    assert f"duplicated (allowed) it is killed before the broker gets write 1 {CRASH}" in text
+    assert "not-met not tested: it is killed" in text
+    assert f"{OK.name}+{CRASH}" in text
+
+
+def test_list_does_not_claim_a_fault_that_has_not_triggered():
+    assert "write 1 (this did not take full effect)" in str(build_report(build_loss(faults=UNTRIGGERED)))
 
 
 def test_narrow_terminal_cuts_nothing_from_the_list():
@@ -69,8 +77,7 @@ def test_narrow_terminal_cuts_nothing_from_the_list():
 
     build_report(build_result("error=NOT_LEADER_OR_FOLLOWER@Produce#1")).print_to(Console(file=output, width=50))
 
-    assert "…" not in output.getvalue()
-    assert "retriable" in output.getvalue()
+    assert "ok  write 1 gets a retriable error\n    error=NOT_LEADER_OR_FOLLOWER@Produce#1\n" in output.getvalue()
 
 
 @pytest.mark.parametrize(
@@ -79,6 +86,7 @@ def test_narrow_terminal_cuts_nothing_from_the_list():
         ("crash=after@OffsetCommit#2", "it is killed after the broker gets commit 2"),
         ("error=NOT_COORDINATOR@JoinGroup#1", "JoinGroup request 1 gets a retriable error"),
         ("error=MESSAGE_TOO_LARGE@Produce#3", "write 3 gets a non-retriable error"),
+        ("crash-in-call@Dependency2#3", "it is killed while call 3 to dependency 2 is held"),
         ("delay=5@Fetch#1", "fetch 1 gets the fault delay=5"),
         ("rejected-batch topic={x}@Produce#1", "one batch of write 1 to {x} is rejected as invalid"),
         ("http-503 route=PUT:/a@Http#1", "HTTP request 1 to PUT:/a gets the status 503"),

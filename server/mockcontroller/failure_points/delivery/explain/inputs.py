@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.cases.risks import NamedInput
 from mockcontroller.failure_points.delivery.model.output import quote_text, shorten
 from mockcontroller.failure_points.delivery.model.parts import decode_text
@@ -28,7 +30,7 @@ def describe_record(record: Input) -> str:
 
 def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
     """Yield a line for each of the first lost inputs, with the commit that has passed it."""
-    certain = {origin for record in fates.select_missing(Fate.LOST) if record.is_certain for origin in record.origins}
+    certain = _collect_certain_losses(fates)
     lost = fates.select_inputs(Fate.LOST)
     for record in lost[:MAX_NAMED_INPUTS]:
         label = "lost input" if record in certain else "probably lost input"
@@ -38,6 +40,27 @@ def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
             yield f"{label}: {_describe_place(record)}, passed by {ledger.find_commit(record) or 'no commit'}"
     if len(lost) > MAX_NAMED_INPUTS:
         yield f"and {len(lost) - MAX_NAMED_INPUTS:,} more"
+
+
+def describe_lossy_commits(fates: Fates, ledger: Ledger) -> dict[Point, str]:
+    """Return a predicate for each commit that has passed one of the listed lost inputs."""
+    certain = _collect_certain_losses(fates)
+    lost = fates.select_inputs(Fate.LOST)
+    records_by_commit = defaultdict(list)
+    for record in lost[:MAX_LISTED_INPUTS]:
+        if commit := ledger.find_commit(record):
+            records_by_commit[commit].append(record)
+    bound = "at least " if len(lost) > MAX_LISTED_INPUTS else ""
+    predicates = {}
+    for commit, (first, *others) in records_by_commit.items():
+        noun = "the lost record" if first in certain else "a probably lost record"
+        further = f", and {bound}{len(others):,} more" if others else ""
+        predicates[commit] = f"commits past {noun} at {_describe_offset(first)}{further}"
+    return predicates
+
+
+def _collect_certain_losses(fates: Fates) -> set[Input]:
+    return {origin for record in fates.select_missing(Fate.LOST) if record.is_certain for origin in record.origins}
 
 
 def name_input(record: Input, ledger: Ledger) -> NamedInput:
@@ -52,8 +75,11 @@ def name_input(record: Input, ledger: Ledger) -> NamedInput:
 def _describe_place(record: Input) -> str:
     if record.topic == ACCEPTED_CALLS:
         return "a failed call with only some of its outputs" if is_unaccepted(record) else "an accepted call"
-    entry = record.entry
-    return f"{record.topic}-{entry.partition} offset {entry.offset}, key {_quote(entry.key)}"
+    return f"{_describe_offset(record)}, key {_quote(record.entry.key)}"
+
+
+def _describe_offset(record: Input) -> str:
+    return f"{record.topic}-{record.entry.partition} offset {record.entry.offset}"
 
 
 def _quote(data: bytes | None) -> str:

@@ -18,8 +18,7 @@ from mockcontroller.failure_points.report.events import Event, EventKind
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import RequestShape
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.cases.points import Case
-    from mockcontroller.failure_points.cases.risks import NamedInput
+    from mockcontroller.failure_points.cases.points import Case, Point
     from mockcontroller.failure_points.delivery.model.calls import CallProfile
     from mockcontroller.failure_points.delivery.model.fault_log import Intervention
     from mockcontroller.failure_points.delivery.model.ledger import Attempt, Ledger
@@ -36,20 +35,23 @@ _SUCCESS = "ok"
 _UNACKNOWLEDGED = "sent with acks=0"
 
 
-def list_events(case: Case, ledger: Ledger, lost_inputs: Sequence[NamedInput]) -> Iterator[Event]:
-    """Yield the start, the requests and the end of each process, with the acts of the runner among them."""
-    requests = _list_request_events(case, ledger, lost_inputs)
+def list_events(case: Case, ledger: Ledger, losses: Mapping[Point, str]) -> Iterator[Event]:
+    """Yield the start, the requests and the end of each process, with the acts of the runner among them.
+
+    ``losses`` describes each commit of a lost input.
+    """
+    requests = _list_request_events(case, ledger, losses)
     interventions = deque(ledger.interventions)
     for index, attempt in enumerate(ledger.attempts):
         yield from _take_interventions(interventions, index, 0)
-        if ledger.before_rerun is not None and index == len(ledger.before_rerun.attempts):
-            reason = "it has not finished" if ledger.has_stalled else "records are missing"
-            yield Event(attempt.start_time, EventKind.RUNNER, f"{reason}, so it runs once more without faults")
-        yield Event(attempt.start_time, EventKind.START, f"the application {'restarts' if index else 'starts'}")
+        yield from _list_start_events(index, ledger)
+        events = []
         for count, event in enumerate(islice(requests, len(attempt.requests)), start=1):
-            yield event
-            yield from _take_interventions(interventions, index, count)
-        yield Event(attempt.end_time, EventKind.END, f"the application {_describe_end(attempt)}")
+            events += [event, *_take_interventions(interventions, index, count)]
+        yield from _insert_signal(events, attempt)
+        is_orderly = attempt.stop is not None and not attempt.stop.was_killed
+        text = f"the application {_describe_end(attempt)}"
+        yield Event(attempt.end_time, EventKind.END, text, is_marked=not is_orderly)
     yield from _take_interventions(interventions, len(ledger.attempts), 0)
 
 
@@ -58,7 +60,7 @@ def list_call_events(ledger: Ledger, profiles: Mapping[str, CallProfile]) -> Ite
     for log in ledger.call_logs:
         name = log.dependency.api
         for nth, call in enumerate(filter(profiles[name].is_work, log.calls), start=1):
-            text = f"{name}#{nth}" + ("" if call.has_response else ": no response")
+            text = f"{name}#{nth}" + ("" if call.has_response else ": failed")
             yield Event(call.wall_time, EventKind.CALL, text, has_failed=not call.has_response)
 
 
@@ -78,7 +80,7 @@ def sample_events(events: Sequence[Event], requests: Sequence[RequestShape]) -> 
     groups = defaultdict(list)
     for index, event in enumerate(events):
         is_traffic = event.point is not None or event.kind is EventKind.CALL
-        if not is_traffic or event.offset in offsets or event.is_fault or event.passed_inputs:
+        if not is_traffic or event.offset in offsets or event.is_fault or event.loss:
             kept.add(index)
         elif event.kind is not EventKind.OTHER_REQUEST:
             groups[event.kind, event.has_failed].append(index)
@@ -87,11 +89,28 @@ def sample_events(events: Sequence[Event], requests: Sequence[RequestShape]) -> 
     return [events[index] for index in sorted(kept)]
 
 
-def _list_request_events(case: Case, ledger: Ledger, lost_inputs: Sequence[NamedInput]) -> Iterator[Event]:
+def _list_start_events(index: int, ledger: Ledger) -> Iterator[Event]:
+    time = ledger.attempts[index].start_time
+    is_rerun = ledger.before_rerun is not None and index == len(ledger.before_rerun.attempts)
+    if is_rerun:
+        reason = "it has not finished" if ledger.has_stalled else "records are missing"
+        yield Event(time, EventKind.RUNNER, f"{reason}, so it runs once more without faults", is_marked=True)
+    text = f"the application {'restarts' if index else 'starts'}"
+    yield Event(time, EventKind.START, text, is_marked=index > 0 and not is_rerun)
+
+
+def _insert_signal(events: Sequence[Event], attempt: Attempt) -> Sequence[Event]:
+    """Put SIGTERM before the requests of the shutdown, which may be the cause of a loss."""
+    if attempt.signal_time is None:
+        return events
+    reason = "" if attempt.stop is None else f" because {attempt.stop.reason.value}"
+    signal = Event(attempt.signal_time, EventKind.RUNNER, f"the application gets SIGTERM{reason}", is_marked=True)
+    position = max((count for count, event in enumerate(events, start=1) if event.time <= signal.time), default=0)
+    return [*events[:position], signal, *events[position:]]
+
+
+def _list_request_events(case: Case, ledger: Ledger, losses: Mapping[Point, str]) -> Iterator[Event]:
     faults = {fault.locate(ledger): fault.fault for fault in list_faults(case)}
-    passed_inputs = defaultdict(list)
-    for record in lost_inputs:
-        passed_inputs[record.commit].append(f"{record.topic}-{record.partition} offset {record.offset}")
     for offset, point in enumerate(number_requests(ledger.requests)):
         request = ledger.requests[offset]
         assert request.completion is not None
@@ -113,7 +132,7 @@ def _list_request_events(case: Case, ledger: Ledger, lost_inputs: Sequence[Named
             offset=offset,
             error=outcome if _has_error(request) else None,
             has_failed=outcome not in (_SUCCESS, _UNACKNOWLEDGED),
-            passed_inputs=passed_inputs.get(str(point), ()),
+            loss=losses.get(point, ""),
         )
 
 
@@ -121,7 +140,8 @@ def _take_interventions(pending: deque[Intervention], attempt: int, request_coun
     """Remove and yield those that have happened by then."""
     while pending and (pending[0].attempt, pending[0].request_count) <= (attempt, request_count):
         intervention = pending.popleft()
-        yield Event(intervention.time, EventKind.RUNNER, f"the runner {intervention.text}", intervention.is_fault)
+        text = f"the runner {intervention.text}"
+        yield Event(intervention.time, EventKind.RUNNER, text, intervention.is_fault, is_marked=intervention.is_marked)
 
 
 def _has_error(request: ReceivedRequest) -> bool:
@@ -142,5 +162,5 @@ def _describe_end(attempt: Attempt) -> str:
     if attempt.has_crashed:
         return "is killed"
     if attempt.stop is not None:
-        return f"gets SIGTERM because {attempt.stop.reason.value}"
+        return "does not exit in time, and is killed" if attempt.stop.was_killed else "exits"
     return describe_exit(attempt.result)

@@ -9,7 +9,12 @@ from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Injection, Point
 from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
-from mockcontroller.failure_points.delivery.explain.inputs import MAX_LISTED_INPUTS, describe_lost_inputs, name_input
+from mockcontroller.failure_points.delivery.explain.inputs import (
+    MAX_LISTED_INPUTS,
+    describe_lossy_commits,
+    describe_lost_inputs,
+    name_input,
+)
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, list_remarks
 from mockcontroller.failure_points.delivery.explain.run_events import (
     list_call_events,
@@ -90,7 +95,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     is_complete = ledger.result.exit == 0 or (outcome is Outcome.LOST and not findings.unstored)
     lost = findings.fates.select_inputs(Fate.LOST) if is_complete else []
     lost_inputs = [name_input(record, ledger) for record in lost[:MAX_LISTED_INPUTS]]
-    events = list(list_events(case, ledger, lost_inputs))
+    losses = describe_lossy_commits(findings.fates, ledger) if is_complete else {}
+    events = list(list_events(case, ledger, losses))
     requests = list_nearby_requests(events, ledger)
     delivery = Delivery(
         lost=difference.lost.total(),

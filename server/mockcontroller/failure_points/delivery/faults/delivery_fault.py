@@ -33,7 +33,8 @@ _POINT_FORMS = {
     "EndTxn": "the end of transaction {}",
     "ShareAcknowledge": "acknowledgement {}",
     HTTP_API: "HTTP request {}",
-    **dict.fromkeys(DEPENDENCY_APIS, "call {}"),
+    DEPENDENCY_APIS[0]: "call {}",
+    **{api: f"call {{}} to dependency {number}" for number, api in enumerate(DEPENDENCY_APIS[1:], start=2)},
 }
 
 

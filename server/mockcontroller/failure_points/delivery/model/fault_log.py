@@ -15,6 +15,8 @@ class Intervention(NamedTuple):
     is_fault: bool = False
     time: float = 0.0
     """In seconds since 1970, as for a request."""
+    is_marked: bool = False
+    """Whether a chart shows it, even if it is no fault."""
 
 
 class FaultLog(NamedTuple):

@@ -175,6 +175,8 @@ class Attempt(NamedTuple):
     start_time: float = 0.0
     """In seconds since 1970, as for a request."""
     end_time: float = 0.0
+    signal_time: float | None = None
+    """When it has got SIGTERM, if it has."""
 
 
 @dataclass(frozen=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import time
 
 import trio
 
@@ -19,6 +20,8 @@ class ApplicationProcess(ClientProcess):
         super().__init__(timeout)
         self.ended = trio.Event()
         """Set by the run's state, once no response can reach the process."""
+        self.signal_time: float | None = None
+        """When it has got SIGTERM, in seconds since 1970."""
         self._timeout = timeout
         self._suspension_count = 0
         self._has_crashed = False
@@ -45,6 +48,11 @@ class ApplicationProcess(ClientProcess):
     def has_ended_in_hold(self) -> bool:
         """Whether it has ended while a crash held its request."""
         return self._has_ended_in_hold
+
+    def terminate(self, grace_s: float) -> None:
+        if not self.is_terminating:
+            self.signal_time = time.time()
+        super().terminate(grace_s)
 
     def crash(self) -> None:
         """Kill it. The proxy runs in this event loop, so it dies before it can react to its closed connection."""

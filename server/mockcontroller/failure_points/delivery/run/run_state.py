@@ -108,13 +108,13 @@ class RunState:
         """What the runner has done beside the faults."""
         return tuple(self._interventions)
 
-    def record_intervention(self, text: str, *, is_fault: bool = False) -> None:
+    def record_intervention(self, text: str, *, is_fault: bool = False, is_marked: bool = False) -> None:
         """Add a line to the timeline, after the newest request or the end of its process."""
         if self._list_running():
             place = (len(self._processes) - 1, self._traffic.activity.request_count)
         else:
             place = (len(self._processes), 0)
-        self._interventions.append(Intervention(*place, text, is_fault, time.time()))
+        self._interventions.append(Intervention(*place, text, is_fault, time.time(), is_marked))
 
     @property
     def open_transactions(self) -> frozenset[Transaction]:

@@ -27,7 +27,7 @@ async def _run_process(run: RunContext) -> None:
     process = second.begin_process()
     connections = SecondConnections(process.list_ports)
     run.traffic.second = connections
-    run.state.record_intervention("starts the second instance")
+    run.state.record_intervention("starts the second instance, whose requests are shown too", is_marked=True)
     result = await run.workspace.run(run.application.command, process, keeps_stdout=run.outputs.is_printed, instance=2)
     connections.is_running = False
     second.end_process(result)

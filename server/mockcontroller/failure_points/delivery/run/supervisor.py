@@ -132,7 +132,8 @@ class Supervisor:
         run.client.check_brokers()
         requests = self._list_requests()
         # An application that connects only while it is being ended has not connected in time.
-        attempt = Attempt(result, has_crashed, [] if process.was_aborted else requests, stop, start_time, end_time)
+        counted_requests = [] if process.was_aborted else requests
+        attempt = Attempt(result, has_crashed, counted_requests, stop, start_time, end_time, process.signal_time)
         run.state.record_attempt(attempt)
         second = run.traffic.second if run.state.second.is_up else None
         if second is not None:

@@ -26,7 +26,7 @@ def render_application_report(report: Report, commands: Mapping[str, str]) -> st
         if result.right:
             items.append(f"<li><details><summary>{summary}</summary>{run}</details></li>")
         else:
-            heading = f"<h3>When {escape(result.description)}</h3>"
+            heading = f"<h3>When {escape(explain_case(result))}</h3>"
             wrong_cases.append(f'<section class="wrong" id="case-{index}">{heading}{run}</section>')
             items.append(f'<li><a href="#case-{index}">{summary}</a></li>')
     sections = {

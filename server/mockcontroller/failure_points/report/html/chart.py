@@ -26,7 +26,10 @@ _MAX_MARKS = 8
 _MARK_DISTANCE = 8.5
 """The percentage that keeps two marks apart in a window of 400 pixels."""
 _SHORT_PAUSE_S = 0.005
-_KEY = "Long pauses are shortened, and empty fetches left out. Hollow dots are failed requests or aborts."
+_KEY = (
+    "Pauses are shortened, empty fetches are left out, and a long run is sampled. "
+    "A hollow dot got an error or no response, or is an abort."
+)
 
 
 def render_chart(all_events: Sequence[Event]) -> str:
@@ -48,21 +51,24 @@ def render_chart(all_events: Sequence[Event]) -> str:
         _draw_axis(events[-1].time - start_time, bottom + _MARK_RADIUS),
     ]
     caption = "".join(_explain_mark(events[index], start_time) for index in marks)
+    has_omissions = any(event.is_marked and index not in marks for index, event in enumerate(events))
+    key = f"Later stops and restarts have no number. {_KEY}" if has_omissions else _KEY
     return f"""<figure>
       <svg height="{bottom + 2 * _MARK_RADIUS}" role="img" aria-label="The run over time">{"".join(shapes)}</svg>
-      <figcaption><ol>{caption}</ol><small>{_KEY}</small></figcaption>
+      <figcaption><ol>{caption}</ol><small>{key}</small></figcaption>
     </figure>"""
 
 
 def _is_drawn(event: Event) -> bool:
-    return event.kind in _ROW_NAMES or event.kind is EventKind.END or event.is_fault or bool(event.passed_inputs)
+    has_row = event.kind in _ROW_NAMES or event.kind is EventKind.END
+    return has_row or event.is_fault or event.is_marked or bool(event.loss)
 
 
 def _select_marks(events: Sequence[Event]) -> list[int]:
     """Return the indexes of the faults, the first commit of a lost input, and as many exits and restarts as fit."""
     faults = [index for index, event in enumerate(events) if event.is_fault]
-    commits = [index for index, event in enumerate(events) if event.passed_inputs]
-    _, *changes = (index for index, event in enumerate(events) if event.kind in (EventKind.START, EventKind.END))
+    commits = [index for index, event in enumerate(events) if event.loss]
+    changes = [index for index, event in enumerate(events) if event.is_marked]
     candidates = [*commits[:1], *faults, *changes]
     return sorted(set(candidates[:_MAX_MARKS]))
 
@@ -120,12 +126,12 @@ def _explain_mark(event: Event, start_time: float) -> str:
 
 
 def _describe(event: Event) -> str:
-    if not event.passed_inputs:
+    if not event.loss:
         return event.text
-    return f"{event.text}; it {event.describe_loss()}" if event.is_fault else f"{event.point} {event.describe_loss()}"
+    return f"{event.text}; it {event.loss}" if event.is_fault else f"{event.point} {event.loss}"
 
 
 def _choose_tone(event: Event) -> str:
-    if event.passed_inputs:
+    if event.loss:
         return Tone.BAD
     return Tone.WARNING if event.is_fault else ""

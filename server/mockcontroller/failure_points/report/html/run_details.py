@@ -67,8 +67,8 @@ def _render_request(request: RequestShape, start_time: float, event: Event | Non
     ]
     if event is not None and event.is_fault:
         columns.append(("badge warning", "the fault"))
-    if event is not None and event.passed_inputs:
-        columns.append(("bad", event.describe_loss()))
+    if event is not None and event.loss:
+        columns.append(("bad", event.loss))
     summary = " ".join(f'<span class="{css_class}">{escape(text)}</span>' for css_class, text in columns)
     body = escape(json.dumps(request["body"], indent=2))
     return f"<li><details><summary>{summary}</summary><pre>{body}</pre></details></li>"

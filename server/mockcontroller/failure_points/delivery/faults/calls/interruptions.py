@@ -136,7 +136,7 @@ class Outage(_Interruption):
     @classmethod
     def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
         if coverage.faults:
-            yield "an outage at the calls of other records, or at one that looks like a check"
+            yield "an outage at the calls of other records, or at one that looks like a pool's health check"
         for api, profile in coverage.baseline.call_profiles.items():
             if len(profile.later_record) > MAX_CALLS_OF_RECORD:
                 yield f"some of a record's {len(profile.later_record)} calls ({cls.name}@{api}#N)"
