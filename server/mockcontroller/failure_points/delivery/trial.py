@@ -21,7 +21,7 @@ from mockcontroller.failure_points.delivery.controls import Controls
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
 from mockcontroller.failure_points.delivery.explain.failed_runs import check_run
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
-from mockcontroller.failure_points.delivery.explain.run_reports import report_obstacle, report_run, report_verdict
+from mockcontroller.failure_points.delivery.explain.run_reports import report_obstacle, report_verdict
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.faults.syntax import check_shared_cluster
 from mockcontroller.failure_points.delivery.faults.table import list_faults
@@ -190,6 +190,8 @@ class Trial:
             if self._controls.waits_for_batches and not ledger.situation.waits_for_batches:
                 ledger = await self._allow_for_batches(case, ledger)
         elif problem := self._controls.describe_join_loss(case):
+            if obstacle := await self._controls.check_arrival(case):
+                return self._rule_out(case, obstacle)
             self._summary.risks.add_join_loss(case, problem)
         return self._judge(case, ledger)
 
@@ -241,7 +243,9 @@ class Trial:
             # Changed records may result from the time of that input.
             self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
             return []
-        result, remarks = report_run(case, ledger, reference)
+        verdict = judge_run(case, ledger, reference)
+        self._summary.risks.add_run(case, verdict)
+        result, remarks = report_verdict(case, verdict, reference)
         remark = Remark(
             "without a restart, it got a copy of each partition's first record, and committed past the loss"
         )

@@ -268,13 +268,26 @@ def test_records_without_a_value_may_have_offsets_in_their_keys():
 
 
 def test_loss_that_only_the_control_shows_is_reported():
-    runs = [build_situation("handover", records) for records in ("abcef", INPUTS)]
+    runs = [build_situation("handover", records) for records in ("abcef", INPUTS, INPUTS)]
 
     report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
 
     (risk,) = report.risks
     assert (risk.code, risk.cases) == ("unconfirmed-loss", ["handover@Input#4"])
     assert "1 lost: d" in risk.message
+
+
+@pytest.mark.parametrize(
+    ("outputs", "shown"),
+    [([INPUTS, "abcef"], "not-met"), (["abcef", INPUTS, INPUTS, "abcef"], "lost 2/3")],
+    ids=["from the order of arrival", "confirmed"],
+)
+def test_loss_of_the_control_is_no_risk_if_it_is_explained(outputs, shown):
+    runs = [build_situation("handover", records) for records in ("abcef", *outputs)]
+
+    report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
+
+    assert (report.results[0].shown, report.risks) == (shown, [])
 
 
 def test_run_with_a_risk_still_reports_what_was_not_checked():
