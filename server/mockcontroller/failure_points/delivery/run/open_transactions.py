@@ -7,6 +7,7 @@ is aborted, since it would block the application and the runner until its timeou
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import dropwhile
 from typing import TYPE_CHECKING
 
 import trio
@@ -20,6 +21,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
 
 _POLL_S = 0.25
+_RECOVERED_IDLE_S = 1.0
 _WORK = "reads and writes"
 _INPUT = "position in the input"
 
@@ -69,7 +71,8 @@ async def wait_until_idle(run: RunContext) -> None:
         has_started = _has_started(run)
         work = (has_started, activity.reads.total(), write_count)
         clock.update({_WORK: work, _INPUT: run.traffic.positions.advances.total()}, now)
-        is_idle = has_started and now - clock.get_last_change([_WORK]) >= run.pace.retry_idle_s
+        idle_s = _RECOVERED_IDLE_S if _has_committed_anew(run) else run.pace.retry_idle_s
+        is_idle = has_started and now - clock.get_last_change([_WORK]) >= idle_s
         if is_idle or now - clock.get_last_change([_INPUT]) >= run.application.settings.timeout:
             return
 
@@ -87,3 +90,15 @@ def _has_started(run: RunContext) -> bool:
         return activity.request_count > 0
     completions = filter(None, (request.completion for request in list_application_requests(run.mock)))
     return activity.poll_count > 0 or any("UNSTABLE_OFFSET_COMMIT" in (each.outcome or "") for each in completions)
+
+
+def _has_committed_anew(run: RunContext) -> bool:
+    """Whether the process has committed offsets in its own transaction, so that it will resume no earlier one.
+
+    Such a process starts at the committed offsets, and so repeats the work of an open transaction.
+    """
+    if run.state.second.was_started:
+        # The commit may be that of the other instance.
+        return False
+    later_requests = dropwhile(lambda request: request.api != "TxnOffsetCommit", list_application_requests(run.mock))
+    return any(request.api == "EndTxn" and getattr(request.body, "committed", False) for request in later_requests)

@@ -9,22 +9,27 @@ import trio
 from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
 from mockcontroller.failure_points.delivery.run import open_transactions
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
+from tests.unit.failure_points.delivery.runs import build_request
 from tests.unit.failure_points.delivery.simulated_run import SimulatedRun
 
 TIMEOUT_S = 60
 INHERITED = Transaction("sink", producer_epoch=0, start_time_ms=1)
+OFFSETS = build_request("TxnOffsetCommit")
+COMMIT = build_request("EndTxn", committed=True)
 
 
 @pytest.mark.parametrize(
-    ("open_transaction", "polls", "abort_times"),
+    ("open_transaction", "polls", "requests", "abort_times"),
     [
-        pytest.param(INHERITED, True, [RETRY_WAIT_S], id="forgotten"),
-        pytest.param(INHERITED, False, [TIMEOUT_S], id="still recovering"),
-        pytest.param(INHERITED._replace(start_time_ms=2), True, [], id="replaced by its own"),
+        pytest.param(INHERITED, True, [], [RETRY_WAIT_S], id="forgotten"),
+        pytest.param(INHERITED, False, [], [TIMEOUT_S], id="still recovering"),
+        pytest.param(INHERITED._replace(start_time_ms=2), True, [], [], id="replaced by its own"),
+        pytest.param(INHERITED, True, [OFFSETS, COMMIT], [1], id="its work is repeated"),
+        pytest.param(INHERITED, True, [COMMIT, OFFSETS], [RETRY_WAIT_S], id="another one is resumed"),
     ],
 )
 async def test_transaction_is_aborted_only_once_the_new_process_is_idle(
-    open_transaction, polls, abort_times, tmp_path, monkeypatch, autojump_clock
+    open_transaction, polls, requests, abort_times, tmp_path, monkeypatch, autojump_clock
 ):
     times = []
 
@@ -45,7 +50,7 @@ async def test_transaction_is_aborted_only_once_the_new_process_is_idle(
         run.join()
         if polls:
             run.fetch()
-        context = replace(run.context, mock=SimpleNamespace(received=[]))
+        context = replace(run.context, mock=SimpleNamespace(received=requests, cluster=run.broker.cluster))
         await open_transactions.abort_when_forgotten(context, process)
 
     assert times == pytest.approx(abort_times, abs=1)
