@@ -23,7 +23,7 @@ _CODEC_CASES = {
     "d2": "RegisterControllerRecord",
     "e": "Batch of 1,000 records",
 }
-_CODEC_BASELINES = ("kio", "kafka-python", "aiokafka", "Java, warm")
+_CODEC_BASELINES = ("kio", "kafka-python", "Java, warm")
 _JOB_TITLES = {"start": "Start until ready, wall time", "cluster": "One of 1,000 control port clusters, wall time"}
 
 

@@ -45,7 +45,8 @@ def measure_rows(rounds: int) -> Iterator[Row]:
         for operation, microseconds in java_times.get(case.letter, {}).items():
             times[operation][JAVA] = microseconds
         yield from _build_rows(times, letter=case.letter, title=f"{case.title} ({len(case.data):,} bytes)")
-    yield from _measure_batch(list(installed), rounds)
+    # The part record-batches has the comparison with aiokafka.
+    yield from _measure_batch([peer for peer in installed if peer != "aiokafka"], rounds)
 
 
 def _measure_batch(installed_peers: list[str], rounds: int) -> Iterator[Row]:

@@ -35,8 +35,6 @@ _KIO_MODULES = {
     "BrokerRegistrationRequest": "kio.schema.broker_registration.v4.request",
 }
 """kio has a module per version. These are the versions of the samples."""
-_BATCH_MODULES = {"kafka-python": "kafka.record.default_records", "aiokafka": "aiokafka.record.default_records"}
-"""Both have the same interface."""
 _START_OFFSET = 0
 """kio's readers take a buffer and an offset, and return a value and its size."""
 
@@ -79,7 +77,7 @@ def build_batch_calls(peer: str) -> CodecCalls:
     """Return the peer's calls for the batch. Decoding verifies the checksum and reads every record."""
     if peer == "kio":
         return _prepare_kio_batch()
-    module = importlib.import_module(_BATCH_MODULES[peer])
+    module = importlib.import_module("kafka.record.default_records")
     return CodecCalls(
         decode=_bind_batch_reader(module.DefaultRecordBatch),
         encode=_bind_batch_writer(module.DefaultRecordBatchBuilder),

@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 
-from tests.bench.cases import BATCH_LETTER
 from tests.bench.rows import Row
 
 
@@ -113,26 +112,6 @@ TARGETS = (
         aggregate=min,
         must=20,
         aim=25,
-    ),
-    Target(
-        "time to read a record batch against aiokafka",
-        operation="decode",
-        against="aiokafka",
-        cases=(BATCH_LETTER,),
-        aggregate=max,
-        must=1,
-        aim=0.7,
-        at_most=True,
-    ),
-    Target(
-        "time to write a record batch against aiokafka",
-        operation="encode",
-        against="aiokafka",
-        cases=(BATCH_LETTER,),
-        aggregate=max,
-        must=1,
-        aim=0.7,
-        at_most=True,
     ),
     Target(
         "start to the ready line against a bare trio listener, whole processes",
