@@ -315,7 +315,7 @@ def _add_report_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument("--format", dest="form", choices=("text", "json"), default="text", help="default: %(default)s")
     group.add_argument("--junit-xml", metavar="FILE", help="also write a JUnit XML report")
     group.add_argument(
-        "--html", metavar="FILE", help="also write an HTML report, with the requests that led to each fault"
+        "--html", metavar="FILE", help="also write an HTML report, with the details and requests of each case"
     )
 
 
