@@ -29,36 +29,48 @@ A lossy service takes longer, since each wrong case runs three times.
 """
 _TITLES = ("Framework", "Settings", "Verdict", "Wrong cases", "Risks", "Two instances", "Runs", "In full")
 _MAX_LISTED_CASES = 3
+_NOT_RUN = "not run"
 
 
 def update_page(directory: Path) -> None:
-    """Replace the page's table, if the directory has a verdict for each service. The slow ones may be missing."""
+    """Put the runs of a directory into the page's table. Other cells stay, since all services together take hours."""
+    earlier_rows = _read_rows()
     rows = []
     for service in SERVICES:
+        framework = service.program.framework
+        name = (f"{framework.name} {framework.version}", service.settings_text)
+        cells = earlier_rows.get(name) or {"Verdict": _NOT_RUN}
         installation = Installation(service, directory)
-        runs = load_runs(installation)
-        if runs and all(run.has_verdict for run in runs):
-            rows.append(_format_row(service, runs, load_instance_run(installation)))
-        elif not service.is_slow:
-            return
+        if runs := load_runs(installation):
+            cells |= _format_runs(service, runs)
+        if instance_run := load_instance_run(installation):
+            cells["Two instances"] = _format_instance_run(instance_run)
+        elif service.runs_with_two_instances:
+            cells.setdefault("Two instances", _NOT_RUN)
+        rows.append([*name, *(cells.get(title, "") for title in _TITLES[len(name) :])])
     replace_generated_text(PAGE_PATH, "services-test", f"{_METHOD}\n{render_table(_TITLES, rows)}")
 
 
-def _format_row(service: Service, runs: Sequence[Run], instance_run: Run | None) -> Sequence[str]:
-    framework = service.program.framework
+def _read_rows() -> dict[tuple[str, str], dict[str, str]]:
+    """Return the page's rows by their framework and settings, or none if its table has other columns."""
+    _, _, table = PAGE_PATH.read_text("utf-8").partition(render_table(_TITLES, []))
+    rows = [line.removeprefix("| ").removesuffix(" |").split(" | ") for line in table.splitlines()]
+    return {(row[0], row[1]): dict(zip(_TITLES, row, strict=True)) for row in rows}
+
+
+def _format_runs(service: Service, runs: Sequence[Run]) -> dict[str, str]:
+    if not all(run.has_verdict for run in runs):
+        return {"Verdict": "no verdict", "Wrong cases": "", "Risks": "", "Runs": "", "In full": ""}
     wrong_cases = [case for run in runs for case in run.wrong_cases]
     risk_codes = sorted({f"`{code}`" for run in runs for code in run.risk_codes})
     guarantee = "exactly once" if service.exactly_once else "at least once"
-    return (
-        f"{framework.name} {framework.version}",
-        service.settings_text,
-        _format_outcomes(wrong_cases) or guarantee,
-        _format_case_names(service, wrong_cases) or f"none of {len(runs[0].cases)}",
-        ", ".join(risk_codes),
-        _format_instance_run(instance_run) if service.runs_with_two_instances else "",
-        str(len(runs)),
-        "" if wrong_cases else f"{min(run.seconds for run in runs) / 60:.1f} min",
-    )
+    return {
+        "Verdict": _format_outcomes(wrong_cases) or guarantee,
+        "Wrong cases": _format_case_names(service, wrong_cases) or f"none of {len(runs[0].cases)}",
+        "Risks": ", ".join(risk_codes),
+        "Runs": str(len(runs)),
+        "In full": "" if wrong_cases else f"{min(run.seconds for run in runs) / 60:.1f} min",
+    }
 
 
 def _format_outcomes(cases: Sequence[dict[str, Any]]) -> str:
@@ -73,9 +85,7 @@ def _format_case_names(service: Service, cases: Sequence[dict[str, Any]]) -> str
     return f"{text} and {omitted_count} more" if omitted_count > 0 else text
 
 
-def _format_instance_run(run: Run | None) -> str:
-    if run is None:
-        return "not run"
+def _format_instance_run(run: Run) -> str:
     if not run.has_verdict:
         return "no verdict"
     return _format_outcomes(run.wrong_cases) or ("not met" if list_unmet_faults(run) else "right")
