@@ -50,7 +50,7 @@ class RiskLog:
         self._situations: dict[RiskCode, dict[str, Verdict]] = defaultdict(dict)
         """The first run of each situation that has shown a risk, by the name of its case."""
         self._join_loss: str | None = None
-        self._wrong_names: set[str] = set()
+        self._lossy_names: set[str] = set()
         self._reached_apis: set[str] = set()
         self._line_evidence: dict[str, bool] = defaultdict(bool)
         """By the name of each fault at a dependency that was tried, whether the lines seemed to depend on it."""
@@ -67,8 +67,8 @@ class RiskLog:
             self._reached_apis.update(injection.point.api for injection in case)
         if len(case) == 1 and case[0].point.api in DEPENDENCY_APIS:
             self._line_evidence[case[0].fault] |= ledger.faults.has_reached_lines
-        if verdict.is_wrong:
-            self._wrong_names.add(format_case(case))
+        if verdict.is_wrong and verdict.outcome is Outcome.LOST:
+            self._lossy_names.add(format_case(case))
         if verdict.is_wrong or not case:
             return
         if verdict.risk is not None:
@@ -156,8 +156,8 @@ class RiskLog:
         return ((code, message) for code, message in messages.items() if message is not None)
 
     def _describe_join_loss(self) -> str | None:
-        # A case that was wrong in another run has confirmed it.
-        if self._wrong_names.issuperset(self._case_names[RiskCode.UNCONFIRMED_LOSS]):
+        # A case that has lost records in another run has confirmed it.
+        if self._lossy_names.issuperset(self._case_names[RiskCode.UNCONFIRMED_LOSS]):
             return None
         names = self._format_cases(RiskCode.UNCONFIRMED_LOSS)
         return (

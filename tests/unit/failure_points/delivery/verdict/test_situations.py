@@ -323,3 +323,12 @@ def test_second_instance_that_ignores_sigterm_gets_a_warning():
     report = run_situation("handover", usual, killed, usual=usual, instances=2)
 
     assert any("did not exit in time after SIGTERM" in text for text in report.warnings)
+
+
+def test_other_wrong_outcome_does_not_confirm_the_loss_of_the_control():
+    runs = [build_situation("handover", records) for records in ("abcef", "abcXdef", INPUTS, INPUTS, INPUTS)]
+
+    report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
+
+    assert report.results[0].shown == "unexpected 1/3"
+    assert [risk.code for risk in report.risks] == ["unconfirmed-loss"]
