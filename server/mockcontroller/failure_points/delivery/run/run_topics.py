@@ -54,11 +54,9 @@ class RunTopics:
             names.add(workspace.expand(OUTPUT_TOPIC))
         await self._access.create(names)
 
-    async def commit_start_offsets(self, workspace: Workspace, excluded_topics: Collection[str]) -> None:
-        """Commit the offsets that `InputStart` asks for. The excluded topics have placeholders."""
-        for group, topic in self.start.subscriptions:
-            if topic in excluded_topics:
-                continue
+    async def commit_start_offsets(self, workspace: Workspace, subscriptions: Collection[tuple[str, str]]) -> None:
+        """Commit offset 0 for each of these groups and topics, which have placeholders."""
+        for group, topic in subscriptions:
             # A topic between two stages may exist only once the application has created it.
             if workspace.expand(topic) in self._access.list_names() - self.lasting_names:
                 await commit_start_offsets(self._client, workspace.expand(group), workspace.expand(topic))

@@ -170,14 +170,17 @@ class ApplicationRunner:
 
     async def _prepare_input(self, run: RunContext) -> None:
         """Commit the start offsets, and write the input that is due before the application starts."""
-        # A lookup table is prepared as without faults, since a service may read it only at its start.
-        withheld_topics = run.work_topics if run.arrival.lacks_start_offsets else ()
-        await self._topics.commit_start_offsets(run.workspace, withheld_topics)
-        if self._topics.start.subscriptions and not withheld_topics:
+        subscriptions = self._topics.start.subscriptions
+        if run.arrival.lacks_start_offsets:
+            # Only a lookup table is prepared as without faults, since a service may read it only at its start.
+            lookup_tables = set(self._application.input_topics).difference(run.work_topics)
+            subscriptions = {(group, topic) for group, topic in subscriptions if topic in lookup_tables}
+        await self._topics.commit_start_offsets(run.workspace, subscriptions)
+        if subscriptions and not run.arrival.lacks_start_offsets:
             run.state.record_intervention("commits offset 0, since the application starts at the latest offset")
         if self._topics.start.is_late:
             return
-        if withheld_topics:
+        if run.arrival.lacks_start_offsets:
             await run.feed.write_whole_topics()
         else:
             await run.write_input(run.arrival.first_parts)
