@@ -16,6 +16,7 @@ TIMEOUT_S = 60
 INHERITED = Transaction("sink", producer_epoch=0, start_time_ms=1)
 OFFSETS = build_request("TxnOffsetCommit")
 COMMIT = build_request("EndTxn", committed=True)
+FAILED_COMMIT = build_request("EndTxn", "NOT_COORDINATOR", committed=True)
 
 
 @pytest.mark.parametrize(
@@ -26,6 +27,7 @@ COMMIT = build_request("EndTxn", committed=True)
         pytest.param(INHERITED._replace(start_time_ms=2), True, [], [], id="replaced by its own"),
         pytest.param(INHERITED, True, [OFFSETS, COMMIT], [1], id="its work is repeated"),
         pytest.param(INHERITED, True, [COMMIT, OFFSETS], [RETRY_WAIT_S], id="another one is resumed"),
+        pytest.param(INHERITED, True, [OFFSETS, FAILED_COMMIT], [RETRY_WAIT_S], id="its own commit has failed"),
     ],
 )
 async def test_transaction_is_aborted_only_once_the_new_process_is_idle(
