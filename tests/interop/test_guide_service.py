@@ -38,9 +38,11 @@ def judge_service(directory, source, faults):
     ]
 
 
-def test_service_that_commits_first_loses_a_record(tmp_path, browser):
+def test_service_that_commits_first_loses_a_record(tmp_path, request):
     assert judge_service(tmp_path, LOSSY_SERVICE, CRASH_BEFORE_WRITE) == (1, [("lost", 1, 0)])
 
+    # The verdict is checked also where Chromium is missing.
+    browser = request.getfixturevalue("browser")
     open_at_width(browser, tmp_path / "report.html", 900)
     figure = wait_for_text(browser, "figure", "process\nfetches\nwrites\ncommits")
     marks = ("OffsetCommit#1 commits past the lost record", "<- crash=before", "is killed", "restarts")

@@ -123,6 +123,7 @@ def test_page_fits_its_window_and_no_marks_overlap(show, browser, width, result)
     assert browser.execute_script("return innerWidth") == width
     assert browser.execute_script(LIST_OVERFLOWS) == []
     marks = [mark.rect for mark in find(".mark circle")]
+    assert len(marks) > 1
     assert all(left["x"] + left["width"] <= right["x"] for left, right in pairwise(marks))
 
 
