@@ -203,6 +203,7 @@ class Trial:
         return ledger
 
     def _rule_out(self, case: Case, obstacle: Remark) -> Result:
+        """Report the case as not tested. Any run of it proves nothing, so that run's remarks are left out too."""
         self._summary.add_run(case, self._baseline.first.ledger, [obstacle])
         return report_obstacle(case, obstacle.text)
 

@@ -205,3 +205,19 @@ def test_new_start_does_not_hide_a_loss_after_further_input():
     report, _ = run_trial("rejected-write@Produce#1", *runs, *references, *runs, *runs, service=True)
 
     assert report.results[0].shown == "lost 3/3"
+
+
+def test_excused_loss_after_further_input_is_a_risk():
+    stalled = build_attempt(exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, may_go_on=True))
+    done = build_attempt("Fetch", "Produce")._replace(stop=ServiceStop(StopReason.COMMITTED))
+    usual = build_run("abc", inputs="abc", topics={"side": "xyz"})
+    restarted = replace(usual, before_rerun=build_run("a", stalled), faults=FaultLog(has_fatal_error=True))
+    failed = build_write("x", WriteState.UNACKNOWLEDGED, topic="side")
+    continued = build_run("abca", done, inputs="abca", topics={"side": "yzw"}, writes=[failed])
+    reference = build_run("abca", done, inputs="abca", topics={"side": "xyzw"})
+    case = "rejected-batch topic=side@Produce#1"
+
+    report, _ = run_trial(case, restarted, continued, reference, baseline=[usual] * 2, service=True, input="orders.txt")
+
+    assert not report.wrong
+    assert [(risk.code, risk.cases) for risk in report.risks] == [("failed-write", [case])]
