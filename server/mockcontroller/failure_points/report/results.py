@@ -10,7 +10,7 @@ import io
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kafkaupgrade.text.wording import format_count
+from kafkaupgrade.text.wording import format_count, format_list
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case
 
@@ -326,7 +326,7 @@ def describe_result(one: Result) -> str:
     if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
         sentence += ", or changed nothing"
     if one.offline:
-        return f"{sentence}, but {OFFLINE_MEANING}: {_abbreviate(one.offline)}"
+        return f"{sentence}, but {OFFLINE_MEANING}: {format_list(one.offline, MAX_SHOWN_ITEMS)}"
     if any(injection.fault == NO_FAULT for injection in one.case):
         sentence += " without any fault"
     elif one.wrong and one.delivery is not None and not one.delivery.triggered:
@@ -338,13 +338,6 @@ def describe_result(one: Result) -> str:
     if one.rerun is not None:
         sentence += f"; {_describe_rerun(one)}"
     return sentence
-
-
-def _abbreviate(names: Sequence[str]) -> str:
-    text = ", ".join(names[:MAX_SHOWN_ITEMS])
-    if len(names) > MAX_SHOWN_ITEMS:
-        text += f" and {len(names) - MAX_SHOWN_ITEMS} more"
-    return text
 
 
 def _describe_rerun(result: Result) -> str:

@@ -32,13 +32,14 @@ def print_report(report: Report, console: Console, commands: Mapping[str, str]) 
     """Print a report. ``commands`` reproduce each case, by its name."""
     if report.record_count is None:
         blocks = _list_admin_blocks(report, commands)
+        tone = Tone.BAD if report.wrong or report.error else Tone.GOOD
     else:
         blocks = _list_application_lines(report, commands, console.width)
+        tone = state_verdict(report).tone
     for block in blocks:
         # A line that the terminal wraps can still be copied whole.
         console.print(block, soft_wrap=isinstance(block, Text))
-    style = "bold red" if report.wrong or report.error or report.failing_risks else "bold green"
-    console.print(Text(report.format_totals(), style), soft_wrap=True)
+    console.print(Text(report.format_totals(), f"bold {_STYLES[tone]}"), soft_wrap=True)
 
 
 def _list_admin_blocks(report: Report, commands: Mapping[str, str]) -> Iterator[Text | Table]:

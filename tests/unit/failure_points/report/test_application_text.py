@@ -4,11 +4,14 @@ import io
 
 import pytest
 from rich.console import Console
+from rich.text import Text
 
 from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, describe_case
-from tests.unit.failure_points.delivery.runs import UNTRIGGERED, build_case
+from mockcontroller.failure_points.report.text import print_report
+from tests.unit.failure_points.delivery.runs import UNTRIGGERED, build_baseline, build_case, build_run
 
 from .application_reports import CRASH, INPUTS, MARKUP, RISK, build_loss, build_report, build_result
 
@@ -99,3 +102,23 @@ def test_description_has_the_parameters_of_a_case(name, description):
 @pytest.mark.parametrize("fault_class", FAULTS, ids=lambda fault_class: fault_class.name)
 def test_each_fault_has_a_description(fault_class):
     assert fault_class.describe is not DeliveryFault.describe or fault_class.effect
+
+
+@pytest.mark.parametrize("results", [[OK], [OK, NOT_MET], [LOST]], ids=["green", "yellow", "red"])
+def test_last_line_has_the_colour_of_the_verdict(results):
+    console = Console(file=io.StringIO(), color_system="standard", no_color=False)
+
+    print_report(build_report(*results), console, {})
+
+    first, *_, last = map(Text.from_ansi, console.file.getvalue().splitlines())
+    assert first.spans[0].style == last.spans[0].style
+
+
+def test_lost_records_are_in_the_order_of_their_inputs():
+    inputs = ["plum", "apple", "pear", "quince"]
+    baseline = build_baseline(build_run(sorted(inputs), inputs=inputs))
+
+    result = report_run(build_case(CRASH), build_run(["quince"], inputs=inputs), baseline).result
+
+    assert result.difference[0] == "3 lost: plum, apple, pear"
+    assert [record.offset for record in result.delivery.lost_inputs] == [0, 1, 2]

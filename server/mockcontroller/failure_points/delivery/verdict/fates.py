@@ -106,7 +106,15 @@ def assign_fates(
     for record in sorted(distinct, key=lambda record: list(Fate).index(record.fate)):
         is_known = record.is_certain or (len(record.origins) == 1 and record.fate is Fate.LOST)
         fates.update(dict.fromkeys(record.origins, record.fate if is_known else Fate.NOT_TRACEABLE))
-    return Fates(fates, missing)
+    return Fates(fates, _sort_by_input(missing, list(fates)))
+
+
+def _sort_by_input(missing: Sequence[MissingRecord], inputs: Sequence[Input]) -> list[MissingRecord]:
+    """A report names the first few records and the first few inputs, and a reader takes those for pairs."""
+    ranks = {record: rank for rank, record in enumerate(inputs)}
+    traced = [record for record in missing if record.origins]
+    traced.sort(key=lambda record: ranks[record.origins[0]])
+    return traced + [record for record in missing if not record.origins]
 
 
 def _list_removed_inputs(ledger: Ledger, baseline: Baseline) -> list[Input]:
