@@ -110,7 +110,7 @@ def assign_fates(
 
 
 def _sort_by_input(missing: Sequence[MissingRecord], inputs: Sequence[Input]) -> list[MissingRecord]:
-    """A report names the first few records and the first few inputs, and a reader takes those for pairs."""
+    """Return them in the order of their inputs, since a reader pairs a report's examples of both."""
     ranks = {record: rank for rank, record in enumerate(inputs)}
     traced = [record for record in missing if record.origins]
     traced.sort(key=lambda record: ranks[record.origins[0]])

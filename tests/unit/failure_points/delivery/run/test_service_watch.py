@@ -12,6 +12,7 @@ from mockcontroller.failure_points.delivery.model.situations import Arrival
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from mockcontroller.failure_points.delivery.run.staging import Progress
+from tests.unit.failure_points.delivery.runs import build_attempt
 from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedRun
 
 QUIET_S = 2
@@ -186,3 +187,15 @@ async def test_retry_topic_is_awaited_before_its_first_commit(run, autojump_cloc
         run.write("a", "retries")
 
         assert await wait(3 * RETRY_WAIT_S) is None
+
+
+async def test_further_run_with_a_complete_output_still_waits_for_a_late_retry(run, autojump_clock):
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+        await wait(QUIET_S + 1)
+    run.state.record_attempt(build_attempt())
+
+    async with watch_service(run) as wait:
+        assert await wait(RETRY_WAIT_S) is None
+        assert (await wait(QUIET_S + 0.5)).reason is StopReason.COMMITTED

@@ -236,6 +236,7 @@ class Pace:
             return self._choose_first_quiet_s(status)
         seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
         if self._has_usual_output(status):
+            # A further run waits even with a complete output, since a late retry can repeat or overwrite a record.
             return seconds + RETRY_WAIT_S if status.is_rerun else seconds
         # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
         if not has_offsets and not status.has_fatal_error:
