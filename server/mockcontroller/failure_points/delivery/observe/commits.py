@@ -26,3 +26,16 @@ class CommitLog:
         commits = self._pending.pop(producer, [])
         if is_committed:
             self.effective += commits
+
+    @property
+    def has_unrepeated_work(self) -> bool:
+        """Whether a transaction that has not ended has offsets beyond those that have taken effect."""
+        pending = [commit for commits in self._pending.values() for commit in commits if commit.offsets]
+        return not all(map(self._is_covered, pending))
+
+    def _is_covered(self, pending: Commit) -> bool:
+        return any(
+            (commit.topic, commit.partition) == (pending.topic, pending.partition)
+            and pending.offsets[-1] in commit.offsets
+            for commit in reversed(self.effective)
+        )

@@ -71,7 +71,7 @@ async def wait_until_idle(run: RunContext) -> None:
         has_started = _has_started(run)
         work = (has_started, activity.reads.total(), write_count)
         clock.update({_WORK: work, _INPUT: run.traffic.positions.advances.total()}, now)
-        idle_s = _RECOVERED_IDLE_S if _has_own_commit(run) else run.pace.retry_idle_s
+        idle_s = _RECOVERED_IDLE_S if _has_repeated_work(run) else run.pace.retry_idle_s
         is_idle = has_started and now - clock.get_last_change([_WORK]) >= idle_s
         if is_idle or now - clock.get_last_change([_INPUT]) >= run.application.settings.timeout:
             return
@@ -92,13 +92,16 @@ def _has_started(run: RunContext) -> bool:
     return activity.poll_count > 0 or any("UNSTABLE_OFFSET_COMMIT" in (each.outcome or "") for each in completions)
 
 
-def _has_own_commit(run: RunContext) -> bool:
+def _has_repeated_work(run: RunContext) -> bool:
     """Whether the process has committed offsets in its own transaction, so that it will resume no earlier one.
 
     Such a process starts at the committed offsets, and so repeats the work of an open transaction.
     """
     if run.state.second.was_started:
         # The commit may be that of the other instance.
+        return False
+    if run.traffic.commits.has_unrepeated_work:
+        # The worker of that partition may still be restoring its transaction.
         return False
     later_requests = dropwhile(lambda request: request.api != "TxnOffsetCommit", list_application_requests(run.mock))
     return any(map(_is_successful_commit, later_requests))
