@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.risks import RiskCode
-from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
+from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.stops import has_tolerable_stop
 
@@ -29,8 +29,17 @@ def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) 
         return RiskCode.BAD_RECORD
     if arrival.resets_position and baseline.starts_at_latest and ledger.has_caught_up:
         has_skipped = len(ledger.fetched_inputs) < len(baseline.first.ledger.fetched_inputs)
+        if arrival.lacks_start_offsets and findings.fates.select_inputs(Fate.LOST):
+            has_skipped |= _has_skipped_between_stages(ledger, baseline)
         return RiskCode.LATEST if has_skipped and not _has_lost_before_expiry(ledger, findings) else None
     return None
+
+
+def _has_skipped_between_stages(ledger: Ledger, baseline: Baseline) -> bool:
+    """Whether it has never fetched a record of a topic that one of its stages writes for another."""
+    usual = baseline.first.ledger
+    topics = {topic for topic in usual.other_topics if usual.committed.get(topic)} & ledger.logs.keys()
+    return not all(ledger.is_fetched(Input(topic, entry)) for topic in topics for entry in ledger.logs[topic].entries)
 
 
 def only_retries_bad_records(ledger: Ledger, findings: Findings) -> bool:

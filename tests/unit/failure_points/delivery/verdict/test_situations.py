@@ -332,3 +332,17 @@ def test_other_wrong_outcome_does_not_confirm_the_loss_of_the_control():
 
     assert report.results[0].shown == "unexpected 1/3"
     assert [risk.code for risk in report.risks] == ["unconfirmed-loss"]
+
+
+@pytest.mark.parametrize(
+    ("name", "fetched_count", "verdict"),
+    [("no-offset", 3, "lost latest"), ("no-offset", 6, "lost wrong"), ("expired-offset", 3, "lost wrong")],
+)
+def test_skip_of_a_second_stage_without_offsets_is_a_risk(name, fetched_count, verdict):
+    positions = [entry.position for entry in build_entries(INPUTS)]
+    everything = {INPUT_TOPIC: positions, "priced": positions}
+    fields = {"topics": {"priced": INPUTS}, "committed": everything}
+    usual = build_usual(latest_remedy="any", fetched=everything, **fields)
+    fetched = everything | {"priced": positions[:fetched_count]}
+
+    assert judge(name, "abc", usual=usual, fetched=fetched, **fields) == verdict
