@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import enum
 from collections import Counter
-from collections.abc import Collection, Container, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import takewhile
@@ -112,7 +112,7 @@ class Commit(NamedTuple):
     point: Point
     topic: str
     partition: int
-    offsets: Container[int]
+    offsets: Sequence[int]
 
 
 class TopicLog(NamedTuple):
