@@ -6,6 +6,7 @@ import trio
 
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
 from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest, add_to_mock
+from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
 
@@ -27,3 +28,5 @@ class ClusterChange(DeliveryFault):
         async with run.state.change_cluster():
             await self.change(run, held)
             held.release()
+            # The application may meet a coordinator that is still loading, but that time is the cluster's.
+            await prepare_coordinators(run.client)
