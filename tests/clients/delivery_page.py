@@ -30,7 +30,7 @@ The times are from {os.cpu_count()} cores: the median run of a case, and the ful
 The transactional relay on confluent-kafka runs on one broker, where it hits
 [a defect of librdkafka 2.16](../dev/client-tests.md#a-hang-in-confluent-kafka-216).
 `metadata.recovery.strategy=none` avoids that.
-In some runs, the Java relay is `hung` at `rejected-write`, by
+In some runs, the Java relay is `hung` at `rejected-write` or `rejected-batch`, by
 [a defect of its producer](../dev/client-tests.md#aborted-offsets-in-the-java-producer).
 """
 _SUMMARY_TITLES = ("Client", "Application", "Settings", "Verdict", "Wrong cases", "Per case", "In full")
