@@ -93,7 +93,7 @@ def _has_started(run: RunContext) -> bool:
 
 
 def _has_repeated_work(run: RunContext) -> bool:
-    """Whether the process has committed offsets in its own transaction, so that it will resume no earlier one.
+    """Whether the process has committed offsets in its own transaction, and no open one has further offsets.
 
     Such a process starts at the committed offsets, and so repeats the work of an open transaction.
     """

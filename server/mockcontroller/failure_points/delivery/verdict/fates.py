@@ -110,7 +110,7 @@ def assign_fates(
 
 
 def _sort_by_input(missing: Sequence[MissingRecord], inputs: Sequence[Input]) -> list[MissingRecord]:
-    """Return them in the order of their inputs, since a reader pairs a report's examples of both."""
+    """Return the records in the order of their inputs, which a report lists below them."""
     ranks = {record: rank for rank, record in enumerate(inputs)}
     traced = [record for record in missing if record.origins]
     traced.sort(key=lambda record: ranks[record.origins[0]])

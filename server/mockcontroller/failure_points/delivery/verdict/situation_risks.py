@@ -29,17 +29,22 @@ def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) 
         return RiskCode.BAD_RECORD
     if arrival.resets_position and baseline.starts_at_latest and ledger.has_caught_up:
         has_skipped = len(ledger.fetched_inputs) < len(baseline.first.ledger.fetched_inputs)
-        if arrival.lacks_start_offsets and findings.fates.select_inputs(Fate.LOST):
-            has_skipped |= _has_skipped_between_stages(ledger, baseline)
+        if arrival.lacks_start_offsets:
+            has_skipped |= _has_skipped_between_stages(ledger, findings, baseline)
         return RiskCode.LATEST if has_skipped and not _has_lost_before_expiry(ledger, findings) else None
     return None
 
 
-def _has_skipped_between_stages(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether it has never fetched a record of a topic that one of its stages writes for another."""
+def _has_skipped_between_stages(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
+    """Whether each lost input has reached a topic between two stages, from which it was never fetched."""
     usual = baseline.first.ledger
     topics = {topic for topic in usual.other_topics if usual.committed.get(topic)} & ledger.logs.keys()
-    return not all(ledger.is_fetched(Input(topic, entry)) for topic in topics for entry in ledger.logs[topic].entries)
+    skipped: list[Input] = []
+    for topic in topics:
+        entries = [entry for entry in ledger.logs[topic].entries if not ledger.is_fetched(Input(topic, entry))]
+        skipped += baseline.traces.indexes[topic].find_origins(*entries)
+    lost = {record.identity for record in findings.fates.select_inputs(Fate.LOST)}
+    return bool(lost) and lost <= {record.identity for record in skipped}
 
 
 def only_retries_bad_records(ledger: Ledger, findings: Findings) -> bool:

@@ -336,9 +336,9 @@ def test_other_wrong_outcome_does_not_confirm_the_loss_of_the_control():
 
 @pytest.mark.parametrize(
     ("name", "fetched_count", "verdict"),
-    [("no-offset", 3, "lost latest"), ("no-offset", 6, "lost wrong"), ("expired-offset", 3, "lost wrong")],
+    [("no-offset", 3, "lost latest"), ("no-offset", 5, "lost wrong"), ("expired-offset", 3, "lost wrong")],
 )
-def test_skip_of_a_second_stage_without_offsets_is_a_risk(name, fetched_count, verdict):
+def test_skip_of_a_second_stage_is_a_risk_only_if_it_explains_each_loss(name, fetched_count, verdict):
     positions = [entry.position for entry in build_entries(INPUTS)]
     everything = {INPUT_TOPIC: positions, "priced": positions}
     fields = {"topics": {"priced": INPUTS}, "committed": everything}
