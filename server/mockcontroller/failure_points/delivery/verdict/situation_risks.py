@@ -37,6 +37,9 @@ def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) 
 
 def _has_skipped_between_stages(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
     """Whether each lost input has reached a topic between two stages, from which it was never fetched."""
+    if not all(record.is_certain for record in findings.fates.select_missing(Fate.LOST)):
+        # A record whose input is unknown may be lost for another reason.
+        return False
     usual = baseline.first.ledger
     topics = {topic for topic in usual.other_topics if usual.committed.get(topic)} & ledger.logs.keys()
     skipped: list[Input] = []

@@ -346,3 +346,13 @@ def test_skip_of_a_second_stage_is_a_risk_only_if_it_explains_each_loss(name, fe
     fetched = everything | {"priced": positions[:fetched_count]}
 
     assert judge(name, "abc", usual=usual, fetched=fetched, **fields) == verdict
+
+
+def test_skip_of_a_second_stage_does_not_excuse_a_record_without_a_known_input():
+    positions = [entry.position for entry in build_entries(INPUTS)]
+    everything = {INPUT_TOPIC: positions, "priced": positions}
+    fields = {"topics": {"priced": INPUTS}, "committed": everything}
+    usual = build_usual([*INPUTS, "total"], latest_remedy="any", fetched=everything, **fields)
+    fetched = everything | {"priced": positions[:3]}
+
+    assert judge("no-offset", "abc", usual=usual, fetched=fetched, **fields) == "lost wrong"
