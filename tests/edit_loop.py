@@ -5,6 +5,7 @@ Such a test fails if it does start one, also in `make test`, until it is marked 
 
 import os
 import subprocess
+import threading
 from functools import wraps
 from multiprocessing.process import BaseProcess
 
@@ -32,6 +33,8 @@ All tests that start no process would take almost as long as `make test`.
 """
 
 _process_starts = []
+_earlier_threads = []
+"""The threads that earlier tests have left, such as the one that starts JVMs to write Kafka's class archive."""
 
 
 def is_selected(item):
@@ -42,7 +45,8 @@ def is_selected(item):
 def record_calls(function):
     @wraps(function)
     def record(*arguments, **options):
-        _process_starts.append(function.__qualname__)
+        if threading.current_thread() not in _earlier_threads:
+            _process_starts.append(function.__qualname__)
         return function(*arguments, **options)
 
     return record
@@ -81,6 +85,7 @@ def pytest_collection_modifyitems(config, items):
 def pytest_runtest_setup():
     # This precedes the fixtures of every scope, so that their processes count too.
     _process_starts.clear()
+    _earlier_threads[:] = [thread for thread in threading.enumerate() if thread is not threading.current_thread()]
 
 
 @pytest.hookimpl(wrapper=True)

@@ -35,6 +35,30 @@ def test_marked():
 def test_without_process():
     pass
 """
+TESTS_WITH_THREADS = """
+import os
+from threading import Event, Thread
+
+may_start = Event()
+
+def start():
+    may_start.wait()
+    os.system("exit")
+
+earlier_thread = Thread(target=start)
+
+def test_leaving_a_thread():
+    earlier_thread.start()
+
+def test_beside_that_thread():
+    may_start.set()
+    earlier_thread.join()
+
+def test_with_own_thread():
+    own_thread = Thread(target=start)
+    own_thread.start()
+    own_thread.join()
+"""
 
 
 @pytest.mark.parametrize(
@@ -49,6 +73,14 @@ def test_selected_test_that_starts_a_process_fails(pytester, options, passed):
     assert sorted(report.head_line for report in passes) == passed
     assert [report.head_line for report in failures] == ["test_unmarked", "test_unmarked_with_fixture"]
     assert all("@pytest.mark.process" in report.longreprtext for report in failures)
+
+
+def test_process_of_an_earlier_tests_thread_fails_no_test(pytester):
+    pytester.makepyfile(**{"tests/unit/codec/test_a": TESTS_WITH_THREADS})
+
+    _, _, failures = pytester.inline_run(plugins=[edit_loop]).listoutcomes()
+
+    assert [report.head_line for report in failures] == ["test_with_own_thread"]
 
 
 def test_each_directory_exists():
