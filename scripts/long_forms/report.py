@@ -65,7 +65,8 @@ def _describe_run(run: Run, state: State, code_hash: str | None) -> str:
     parts = [heading]
     if run.duration_s is not None:
         minutes, seconds = divmod(round(run.duration_s), 60)
-        parts.append(f"{minutes} min {seconds} s")
+        scope = " after resuming" if run.has_earlier_parts else ""
+        parts.append(f"{minutes} min {seconds} s{scope}")
     if run.seed is not None:
         parts.append(f"seed {run.seed}")
     parts += [_format_variables(run.variables), run.note]

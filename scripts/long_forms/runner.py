@@ -35,6 +35,8 @@ class Runner:
                 continue
             seed = _choose_seed(job) if earlier is None else earlier.seed
             with self.state.lock_form(job.form.name) as lock_descriptor:
+                if earlier is None:
+                    self.state.locate_parts(job.form.name, self.batch_id).unlink(missing_ok=True)
                 self._run_job(job, seed, lock_descriptor)
 
     def find_run(self, job: Job) -> Run | None:
@@ -44,6 +46,7 @@ class Runner:
 
     def _run_job(self, job: Job, seed: str | None, lock_descriptor: int) -> None:
         form = job.form
+        parts_path = self.state.locate_parts(form.name, self.batch_id)
         run = Run(
             name=form.name,
             start_time=datetime.now(UTC).strftime("%Y%m%dT%H%M%S.%fZ"),
@@ -53,6 +56,7 @@ class Runner:
             variables=job.variables,
             seed=seed,
             result=Result.UNFINISHED,
+            has_earlier_parts=parts_path.exists(),
         )
         problems = [problem for need in form.needs if (problem := need.find_problem())]
         if problems:
@@ -66,7 +70,13 @@ class Runner:
         command = form.build_command(job.values | {SEED: seed or ""})
         old_page = self._read_page(form)
         start_time = time.monotonic()
-        exit_code = execute(command, directory=self.checkout.root, log_path=log_path, lock_descriptor=lock_descriptor)
+        exit_code = execute(
+            command,
+            directory=self.checkout.root,
+            log_path=log_path,
+            parts_path=parts_path,
+            lock_descriptor=lock_descriptor,
+        )
         run = replace(run, result=Result.PASSED, duration_s=round(time.monotonic() - start_time, 1))
 
         if exit_code != 0:

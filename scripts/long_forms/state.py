@@ -4,7 +4,8 @@
 simultaneous commands cannot lose each other's results.
 
 A batch is all that one command asks for. Its file in ``batches`` holds an id until the batch has ended. A command that
-finds an id there resumes the batch: the runs with that id are its own.
+finds an id there resumes the batch: the runs with that id are its own. ``NAME/ID.parts`` has the results of a form's
+parts in that batch.
 """
 
 from __future__ import annotations
@@ -45,6 +46,8 @@ class Run:
     seed: str | None
     result: Result
     duration_s: float | None = None
+    has_earlier_parts: bool = False
+    """Whether it has kept parts of an interrupted run, which its duration omits."""
     note: str = ""
 
     def is_for_code(self, code_hash: str | None) -> bool:
@@ -59,6 +62,9 @@ class State:
 
     def locate_log(self, run: Run) -> Path:
         return self._directory / run.name / f"{run.start_time}.log"
+
+    def locate_parts(self, name: str, batch_id: str) -> Path:
+        return self._directory / name / f"{batch_id}.parts"
 
     def list_runs(self, name: str) -> list[Run]:
         """Return the runs of a form, oldest first."""

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from mockcontroller import every_fault
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from scripts.long_forms.parts import run_part
 from tests.clients.relay_defects import (
     INSTANCE_DEFECTS,
     PLAIN,
@@ -63,15 +64,16 @@ def occupy_cores() -> Iterator[None]:
         yield
 
 
-def check_run(run: Run) -> bool:
-    """Run all default cases, print the result, and return whether it is the expected one."""
+def check_run(run: Run) -> Iterator[str]:
+    """Run all default cases, print the result, and yield what was not expected."""
     command = run.mode.build_command(switch=run.defect.switch if run.defect else None)
     try:
         with occupy_cores() if run.is_busy else nullcontext():
             report = every_fault(command, real_brokers=BROKER_COUNT, **run.mode.options)
     except BaselineFailedError as error:
         print(f"{run.name}: no verdict: {error}", flush=True)
-        return False
+        yield f"{run.name}: the relay got no verdict"
+        return
     untriggered_count = sum(not result.is_counted for result in report.results)
     totals = f"{len(report.wrong)} of {len(report.results)} wrong, {untriggered_count} not met"
     print(f"{run.name}: {totals}, in {report.seconds:.0f} s", flush=True)
@@ -84,7 +86,7 @@ def check_run(run: Run) -> bool:
         is_expected = finding_cases - set(map(name_case, run.defect.other_situations)) == {run.defect.case}
     if not is_expected:
         print(report, flush=True)
-    return is_expected
+        yield f"{run.name}: the relay did not get the expected verdict"
 
 
 def main() -> None:
@@ -100,9 +102,9 @@ def main() -> None:
     if not runs:
         parser.error(f"--only {options.only}: matches none of {names}")
 
-    failed_names = [run.name for run in runs if not check_run(run)]
-    if failed_names:
-        raise SystemExit(f"the relay did not get the expected verdict in {', '.join(failed_names)}")
+    surprises = [line for run in runs for line in run_part(run.name, check_run, run)]
+    if surprises:
+        raise SystemExit("\n".join(surprises))
 
 
 if __name__ == "__main__":

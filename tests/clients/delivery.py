@@ -15,6 +15,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any
 
+from scripts.long_forms.parts import run_part
 from tests.clients.applications import APPLICATIONS, Application, install_applications
 from tests.clients.delivery_page import REPEATS, TIMEOUT_S, Trial, format_case, update_page
 from tests.clients.selection import parse_selection
@@ -87,6 +88,15 @@ def _is_known_race(trial: Trial, case: dict[str, Any]) -> bool:
     return (trial.name, case["outcome"]) == ("java-transactional", "hung") and case["fault"].startswith("rejected-")
 
 
+def _check_application(application: Application, directory: Path) -> Iterator[str]:
+    """Print and store the result of its trial, and yield what was not expected."""
+    trial = run_trial(application, directory)
+    (directory / f"{application.name}.json").write_text(json.dumps(trial._asdict()), "utf-8")
+    wrong_count = sum(not case["right"] for case in trial.cases)
+    print(f"{application.name}: {wrong_count} of {len(trial.cases)} wrong, in {trial.seconds:.0f} s", flush=True)
+    yield from list_surprises(trial)
+
+
 def _load_trials(directory: Path) -> Sequence[Trial]:
     paths = [directory / f"{application.name}.json" for application in APPLICATIONS]
     return [Trial(**json.loads(path.read_text("utf-8"))) for path in paths if path.exists()]
@@ -101,11 +111,7 @@ def main() -> None:
 
     surprises = []
     for application in applications:
-        trial = run_trial(application, directory)
-        (directory / f"{application.name}.json").write_text(json.dumps(trial._asdict()), "utf-8")
-        wrong_count = sum(not case["right"] for case in trial.cases)
-        print(f"{application.name}: {wrong_count} of {len(trial.cases)} wrong, in {trial.seconds:.0f} s", flush=True)
-        surprises += list_surprises(trial)
+        surprises += run_part(application.name, _check_application, application, directory)
 
     trials = _load_trials(directory)
     if len(trials) == len(APPLICATIONS):

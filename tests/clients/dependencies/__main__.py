@@ -9,6 +9,7 @@ import argparse
 import shlex
 from pathlib import Path
 
+from scripts.long_forms.parts import run_part
 from tests.clients.dependencies.catalog import CA_FILE, DATABASE_PORT, SCENARIOS, Scenario
 from tests.clients.dependencies.checks import check_scenario
 from tests.clients.selection import parse_selection
@@ -57,7 +58,7 @@ def main() -> None:
 
     surprises = []
     for scenario in scenarios:
-        surprises += check_scenario(scenario, options.directory, options.repeats)
+        surprises += run_part(scenario.name, check_scenario, scenario, options.directory, options.repeats)
     if surprises:
         raise SystemExit("\n".join(surprises))
 

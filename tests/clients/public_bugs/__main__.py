@@ -9,12 +9,20 @@ from __future__ import annotations
 import argparse
 from pathlib import Path
 
-from tests.clients.public_bugs.catalog import BUGS
+from scripts.long_forms.parts import run_part
+from tests.clients.public_bugs.catalog import BUGS, Bug
 from tests.clients.public_bugs.page import update_page
 from tests.clients.public_bugs.results import load_result
 from tests.clients.public_bugs.trials import run_trial
 from tests.clients.selection import parse_selection
+from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
+
+
+def _store_trial(bug: Bug, service: Service, directory: Path) -> list[str]:
+    """Print and store the result of a variant. It has no problems of its own, since a bug is judged by both."""
+    print(f"{service.name}: {run_trial(bug, service, directory).summarize()}", flush=True)
+    return []
 
 
 def main() -> None:
@@ -33,7 +41,7 @@ def main() -> None:
         if options.install:
             return
         for bug, service in selection:
-            print(f"{service.name}: {run_trial(bug, service, options.directory).summarize()}", flush=True)
+            run_part(service.name, _store_trial, bug, service, options.directory)
 
     results = [result for bug in BUGS if (result := load_result(bug, options.directory))]
     if len(results) == len(BUGS):

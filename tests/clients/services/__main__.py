@@ -10,6 +10,7 @@ import shlex
 from collections.abc import Iterator
 from pathlib import Path
 
+from scripts.long_forms.parts import run_part
 from tests.clients.selection import parse_selection
 from tests.clients.services.catalog import SERVICES
 from tests.clients.services.installation import Installation
@@ -72,10 +73,11 @@ def main() -> None:
 
     surprises: list[str] = []
     for installation in installations:
+        name = installation.service.name
         if not options.instances:
-            surprises += _check_service(installation, options.runs)
+            surprises += run_part(name, _check_service, installation, options.runs)
         if not options.single and installation.service.runs_with_two_instances:
-            surprises += _check_two_instances(installation)
+            surprises += run_part(f"{name}, two instances", _check_two_instances, installation)
     update_page(options.directory)
     if surprises:
         raise SystemExit("\n".join(surprises))

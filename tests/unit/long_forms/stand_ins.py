@@ -16,17 +16,26 @@ PROGRAM = """
 import os, signal, subprocess, sys
 from pathlib import Path
 
+from scripts.long_forms.parts import run_part
+
 name, seed, *words = sys.argv[1:]
-with open("build/calls", "a") as calls:
-    print(name, seed, file=calls)
+
+def call(name):
+    with open("build/calls", "a") as calls:
+        print(name, seed, file=calls)
+    if name == "blocking" and Path("build/block").exists():
+        node = subprocess.Popen([sys.executable, "-c", "import signal; signal.pause()"], start_new_session=True)
+        try:
+            print("blocked", os.getpid(), node.pid, flush=True)
+            signal.pause()
+        finally:
+            Path("build/cleaned").touch()
+    return ["a wrong verdict"] if name == "failing" else []
+
 print("words", words, "CI", os.environ["CI"], flush=True)
-if name == "blocking" and Path("build/block").exists():
-    node = subprocess.Popen([sys.executable, "-c", "import signal; signal.pause()"], start_new_session=True)
-    try:
-        print("blocked", os.getpid(), node.pid, flush=True)
-        signal.pause()
-    finally:
-        Path("build/cleaned").touch()
+call(name)
+if name == "divided":
+    sys.exit(", ".join(problem for part in words for problem in run_part(part, call, part)) or 0)
 if name == "writing":
     Path(words[0]).write_text(seed)
 sys.exit(3 if name == "failing" else 0)
@@ -45,6 +54,7 @@ TABLE = (
     define_form("first", "slow"),
     define_form("blocking", "slow"),
     define_form("last", "slow"),
+    define_form("divided", "parts"),
     define_form("writing", "pages", page="page.md"),
 )
 

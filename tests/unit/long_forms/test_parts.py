@@ -1,0 +1,54 @@
+"""Tests that a form with parts resumes at the interrupted one."""
+
+from scripts.long_forms.parts import RESULTS_VARIABLE, run_part
+
+PARTS = ("first", "blocking", "last")
+ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
+
+
+def count_calls(project):
+    return [len(project.list_seeds(part)) for part in PARTS]
+
+
+def test_resumed_form_repeats_only_the_interrupted_part(project):
+    project.interrupt(*ARGUMENTS)
+
+    output = project.run(*ARGUMENTS)
+
+    assert count_calls(project) == [1, 2, 1]
+    assert "first: passed before the interruption" in output
+    assert " s after resuming" in output
+
+
+def test_part_that_failed_before_the_interruption_still_fails_the_form(project):
+    arguments = ("NAME=divided", "CASES=failing blocking")
+    project.interrupt(*arguments)
+
+    output = project.run(*arguments, exit_code=1)
+
+    assert len(project.list_seeds("failing")) == 1
+    assert "a wrong verdict" in output
+
+
+def test_changed_code_repeats_each_part(project):
+    project.interrupt(*ARGUMENTS)
+    (project.root / "new.py").touch()
+
+    output = project.run(*ARGUMENTS)
+
+    assert count_calls(project) == [2, 2, 1]
+    assert "after resuming" not in output
+
+
+def test_finished_form_repeats_each_part(project):
+    project.run(*ARGUMENTS)
+    project.run(*ARGUMENTS)
+
+    assert count_calls(project) == [2, 2, 2]
+
+
+def test_part_always_runs_without_the_runner(monkeypatch):
+    monkeypatch.delenv(RESULTS_VARIABLE, raising=False)
+
+    assert run_part("first", iter, []) == []
+    assert run_part("first", iter, ["a problem"]) == ["a problem"]
