@@ -23,7 +23,7 @@ _BROKER_PROPERTIES = (
     "group.initial.rebalance.delay.ms=0",
     # A follower adds a new topic only to its next Fetch, so the first write of each run waits up to this long.
     "replica.fetch.wait.max.ms=100",
-    # It waits this long too if the follower has learnt of the topic before its leader.
+    # A follower that learns of a topic before its leader retries after this time.
     "replica.fetch.backoff.ms=50",
 )
 _HEARTBEAT_INTERVAL_MS = 500

@@ -37,17 +37,29 @@ def find_situation_risk(ledger: Ledger, findings: Findings, baseline: Baseline) 
 
 def _has_skipped_between_stages(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
     """Whether each lost input has reached a topic between two stages, from which it was never fetched."""
-    if not all(record.is_certain for record in findings.fates.select_missing(Fate.LOST)):
+    missing = findings.fates.select_missing(Fate.LOST)
+    if not missing or not all(record.is_certain and record.origins for record in missing):
         # A record whose input is unknown may be lost for another reason.
         return False
     usual = baseline.first.ledger
     topics = {topic for topic in usual.other_topics if usual.committed.get(topic)} & ledger.logs.keys()
-    skipped: list[Input] = []
-    for topic in topics:
-        entries = [entry for entry in ledger.logs[topic].entries if not ledger.is_fetched(Input(topic, entry))]
-        skipped += baseline.traces.indexes[topic].find_origins(*entries)
-    lost = {record.identity for record in findings.fates.select_inputs(Fate.LOST)}
-    return bool(lost) and lost <= {record.identity for record in skipped}
+    skips = [_identify_skipped_inputs(topic, ledger, baseline) for topic in topics]
+    for source in {record.source for record in missing}:
+        lost = {origin.identity for record in missing if record.source == source for origin in record.origins}
+        due = {record.identity for record, (_, sources) in baseline.traces.routes.items() if source in sources}
+        # If an input has arrived although it was skipped in a topic, that topic does not feed this output.
+        causes = [skipped for skipped in skips if skipped.isdisjoint(due - lost)]
+        if lost.difference(*causes):
+            return False
+    return True
+
+
+def _identify_skipped_inputs(topic: str, ledger: Ledger, baseline: Baseline) -> set[object]:
+    """Return the identities of the inputs that have a record in this topic of which no copy was fetched."""
+    entries = ledger.logs[topic].entries
+    fetched_contents = {entry.content for entry in entries if ledger.is_fetched(Input(topic, entry))}
+    skipped = [entry for entry in entries if entry.content not in fetched_contents]
+    return {record.identity for record in baseline.traces.indexes[topic].find_origins(*skipped)}
 
 
 def only_retries_bad_records(ledger: Ledger, findings: Findings) -> bool:

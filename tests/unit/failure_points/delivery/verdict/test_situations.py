@@ -356,3 +356,15 @@ def test_skip_of_a_second_stage_does_not_excuse_a_record_without_a_known_input()
     fetched = everything | {"priced": positions[:3]}
 
     assert judge("no-offset", "abc", usual=usual, fetched=fetched, **fields) == "lost wrong"
+
+
+@pytest.mark.parametrize(
+    ("stored", "skipped_count"), [(INPUTS, 3), ("a" + INPUTS, 1)], ids=["others have arrived", "a copy was fetched"]
+)
+def test_skip_of_a_second_stage_does_not_excuse_a_loss_that_it_has_not_caused(stored, skipped_count):
+    positions = [entry.position for entry in build_entries(stored)]
+    everything = {INPUT_TOPIC: positions[: len(INPUTS)], "priced": positions}
+    usual = build_usual(latest_remedy="any", fetched=everything, committed=everything, topics={"priced": INPUTS})
+    fields = {"topics": {"priced": stored}, "fetched": everything | {"priced": positions[skipped_count:]}}
+
+    assert judge("no-offset", "bcdef", usual=usual, committed=everything, **fields) == "lost wrong"
