@@ -8,8 +8,10 @@ from collections.abc import Callable, Iterable
 from pathlib import Path
 from typing import ParamSpec
 
+from scripts.long_forms.checkout import Checkout
+
 RESULTS_VARIABLE = "LONG_FORM_PARTS"
-"""The runner sets it to a JSON file, which maps the name of each finished part to its problems."""
+"""The runner sets it to a JSON file, which has the problems of each finished part, by its code and name."""
 
 _Parameters = ParamSpec("_Parameters")
 
@@ -20,18 +22,23 @@ def run_part(
     """Return the problems that ``check`` finds, or has found before the interruption.
 
     A failed part is kept too, since a second attempt could hide a defect that shows only now and then.
-    Outside ``make long`` each part runs, because only the runner knows whether the code has changed.
+    Outside ``make long`` each part runs, because only the runner knows whether a run resumes another.
     """
     if RESULTS_VARIABLE not in os.environ:
         return list(check(*args, **kwargs))
     path = Path(os.environ[RESULTS_VARIABLE])
     problems: dict[str, list[str]] = json.loads(path.read_bytes()) if path.exists() else {}
-    if name in problems:
-        print(f"{name}: {'failed' if problems[name] else 'passed'} before the interruption", flush=True)
-        return problems[name]
+    # An interrupted runner cannot know whether the code was changed and restored.
+    checkout = Checkout(Path.cwd(), generated_pages=())
+    code_hash = checkout.hash_code()
+    key = f"{code_hash} {name}"
+    if key in problems:
+        print(f"{name}: {'failed' if problems[key] else 'passed'} before the interruption", flush=True)
+        return problems[key]
 
-    problems[name] = list(check(*args, **kwargs))
-    draft = path.with_suffix(".new")
-    draft.write_text(json.dumps(problems), "utf-8")
-    draft.replace(path)
-    return problems[name]
+    problems[key] = list(check(*args, **kwargs))
+    if checkout.hash_code() == code_hash:
+        draft = path.with_suffix(".new")
+        draft.write_text(json.dumps(problems), "utf-8")
+        draft.replace(path)
+    return problems[key]

@@ -7,6 +7,7 @@ The ports 9092, 15432 and 18081 must be free.
 from __future__ import annotations
 
 import argparse
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from scripts.long_forms.parts import run_part
@@ -19,10 +20,13 @@ from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
 
 
-def _store_trial(bug: Bug, service: Service, directory: Path) -> list[str]:
-    """Print and store the result of a variant. It has no problems of its own, since a bug is judged by both."""
-    print(f"{service.name}: {run_trial(bug, service, directory).summarize()}", flush=True)
-    return []
+def _check_bug(bug: Bug, services: Sequence[Service], directory: Path) -> Iterator[str]:
+    """Run those of the services that are its variants, and yield what was not expected in its stored runs."""
+    for service in bug.services:
+        if service in services:
+            print(f"{service.name}: {run_trial(bug, service, directory).summarize()}", flush=True)
+    if result := load_result(bug, directory):
+        yield from (f"{bug.name}: {line}" for line in result.list_surprises())
 
 
 def main() -> None:
@@ -33,22 +37,22 @@ def main() -> None:
     modes.add_argument("--page", action="store_true", help="only write the page, from the stored runs")
     all_services = [service for bug in BUGS for service in bug.services]
     options, services = parse_selection(parser, Path("build/public-bugs"), all_services)
-    selection = [(bug, service) for bug in BUGS for service in bug.services if service in services]
+    if options.page:
+        services = []
+    for service in services:
+        Installation(service, options.directory).update()
+    if options.install:
+        return
 
-    if not options.page:
-        for service in services:
-            Installation(service, options.directory).update()
-        if options.install:
-            return
-        for bug, service in selection:
-            run_part(service.name, _store_trial, bug, service, options.directory)
-
+    surprises = []
+    for bug in BUGS:
+        surprises += run_part(bug.name, _check_bug, bug, services, options.directory)
     results = [result for bug in BUGS if (result := load_result(bug, options.directory))]
     if len(results) == len(BUGS):
         update_page(results)
     else:
         print("the page is unchanged, since it needs a run of each faulty service")
-    if surprises := [f"{result.bug.name}: {line}" for result in results for line in result.list_surprises()]:
+    if surprises:
         raise SystemExit("\n".join(surprises))
 
 

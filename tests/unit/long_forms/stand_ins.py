@@ -30,6 +30,8 @@ def call(name):
             signal.pause()
         finally:
             Path("build/cleaned").touch()
+    if name == "editing":
+        Path("new.py").touch()
     return ["a wrong verdict"] if name == "failing" else []
 
 print("words", words, "CI", os.environ["CI"], flush=True)

@@ -40,6 +40,17 @@ def test_changed_code_repeats_each_part(project):
     assert "after resuming" not in output
 
 
+def test_part_that_ran_on_other_code_is_repeated_after_the_code_is_restored(project):
+    arguments = ("NAME=divided", "CASES=first editing blocking")
+    project.interrupt(*arguments)
+    (project.root / "new.py").unlink()
+
+    project.run(*arguments)
+
+    assert len(project.list_seeds("first")) == 1
+    assert len(project.list_seeds("editing")) == 2
+
+
 def test_finished_form_repeats_each_part(project):
     project.run(*ARGUMENTS)
     project.run(*ARGUMENTS)
