@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.risks import RiskCode
-from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger, StopReason
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.stops import has_tolerable_stop
 
@@ -43,23 +45,31 @@ def _has_skipped_between_stages(ledger: Ledger, findings: Findings, baseline: Ba
         return False
     usual = baseline.first.ledger
     topics = {topic for topic in usual.other_topics if usual.committed.get(topic)} & ledger.logs.keys()
-    skips = [_identify_skipped_inputs(topic, ledger, baseline) for topic in topics]
     for source in {record.source for record in missing}:
         lost = {origin.identity for record in missing if record.source == source for origin in record.origins}
         due = {record.identity for record, (_, sources) in baseline.traces.routes.items() if source in sources}
-        # If an input has arrived although it was skipped in a topic, that topic does not feed this output.
-        causes = [skipped for skipped in skips if skipped.isdisjoint(due - lost)]
-        if lost.difference(*causes):
+        skips = [_identify_skipped_inputs(topic, due - lost, ledger, baseline) for topic in topics]
+        if lost.difference(*skips):
             return False
     return True
 
 
-def _identify_skipped_inputs(topic: str, ledger: Ledger, baseline: Baseline) -> set[object]:
-    """Return the identities of the inputs that have a record in this topic of which no copy was fetched."""
+def _identify_skipped_inputs(topic: str, delivered: set[object], ledger: Ledger, baseline: Baseline) -> set[object]:
+    """Return the inputs whose skip in a topic can explain why an output has only the ``delivered`` ones."""
+    index = baseline.traces.indexes[topic]
+
+    def count_by_input(entries: Iterable[Entry]) -> Counter[object]:
+        return Counter(origin.identity for entry in entries for origin in index.find_origins(entry))
+
     entries = ledger.logs[topic].entries
-    fetched_contents = {entry.content for entry in entries if ledger.is_fetched(Input(topic, entry))}
-    skipped = [entry for entry in entries if entry.content not in fetched_contents]
-    return {record.identity for record in baseline.traces.indexes[topic].find_origins(*skipped)}
+    stored = count_by_input(entries)
+    fetched = count_by_input(entry for entry in entries if ledger.is_fetched(Input(topic, entry)))
+    if delivered & (stored.keys() - fetched.keys()):
+        # An input has arrived without passing this topic, so the topic does not feed that output.
+        return set()
+    # Records beyond the usual number are copies, whose skip loses nothing.
+    needed = stored & count_by_input(baseline.first.ledger.logs[topic].entries)
+    return set(needed - fetched)
 
 
 def only_retries_bad_records(ledger: Ledger, findings: Findings) -> bool:

@@ -368,3 +368,14 @@ def test_skip_of_a_second_stage_does_not_excuse_a_loss_that_it_has_not_caused(st
     fields = {"topics": {"priced": stored}, "fetched": everything | {"priced": positions[skipped_count:]}}
 
     assert judge("no-offset", "bcdef", usual=usual, committed=everything, **fields) == "lost wrong"
+
+
+def test_skip_that_ends_between_two_records_of_an_input_is_a_risk():
+    stored = sorted(INPUTS * 2)
+    positions = [entry.position for entry in build_entries(stored)]
+    everything = {INPUT_TOPIC: positions[: len(INPUTS)], "priced": positions}
+    fields = {"topics": {"priced": stored}, "committed": everything}
+    usual = build_usual(latest_remedy="any", fetched=everything, **fields)
+    fetched = everything | {"priced": positions[5:]}
+
+    assert judge("no-offset", "cdef", usual=usual, fetched=fetched, **fields) == "lost latest"
