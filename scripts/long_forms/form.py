@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import shlex
 import sys
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -67,6 +67,11 @@ class Form:
         if words[0] in _VENV_PROGRAMS:
             words[0] = str(Path(sys.executable).with_name(words[0]))
         return Command(variables, words)
+
+
+def list_pages(table: Sequence[Form]) -> list[str]:
+    """Return the pages that these forms rewrite."""
+    return [form.page for form in table if form.page]
 
 
 def _fill_word(word: str, values: Mapping[str, str]) -> list[str]:

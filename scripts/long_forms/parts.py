@@ -9,6 +9,8 @@ from pathlib import Path
 from typing import ParamSpec
 
 from scripts.long_forms.checkout import Checkout
+from scripts.long_forms.form import list_pages
+from scripts.long_forms.table import FORMS
 
 RESULTS_VARIABLE = "LONG_FORM_PARTS"
 """The runner sets it to a JSON file, which has the problems of each finished part, by its code and name."""
@@ -29,7 +31,7 @@ def run_part(
     path = Path(os.environ[RESULTS_VARIABLE])
     problems: dict[str, list[str]] = json.loads(path.read_bytes()) if path.exists() else {}
     # An interrupted runner cannot know whether the code was changed and restored.
-    checkout = Checkout(Path.cwd(), generated_pages=())
+    checkout = Checkout(Path.cwd(), generated_pages=list_pages(FORMS))
     code_hash = checkout.hash_code()
     key = f"{code_hash} {name}"
     if key in problems:

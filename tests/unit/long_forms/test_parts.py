@@ -1,6 +1,8 @@
 """Tests that a form with parts resumes at the interrupted one."""
 
+from scripts.long_forms.form import list_pages
 from scripts.long_forms.parts import RESULTS_VARIABLE, run_part
+from scripts.long_forms.table import FORMS
 
 PARTS = ("first", "blocking", "last")
 ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
@@ -56,6 +58,17 @@ def test_finished_form_repeats_each_part(project):
     project.run(*ARGUMENTS)
 
     assert count_calls(project) == [2, 2, 2]
+
+
+def test_rewritten_page_discards_no_result(project, monkeypatch):
+    monkeypatch.chdir(project.root)
+    monkeypatch.setenv(RESULTS_VARIABLE, "build/parts")
+    run_part("first", iter, ["a problem"])
+    page = project.root / list_pages(FORMS)[0]
+    page.parent.mkdir(parents=True)
+    page.touch()
+
+    assert run_part("first", iter, []) == ["a problem"]
 
 
 def test_part_always_runs_without_the_runner(monkeypatch):
