@@ -10,14 +10,24 @@ import socket
 import struct
 import threading
 import uuid
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import suppress
 
 from confluent_kafka import Consumer, Producer, TopicPartition
 
 PRODUCE_API_KEY = b"\0\0"
 
+Fault = Callable[[bytes, bytes], bytes | None]
+"""Takes the frames of a request and its response. Returns the frame for the client, or None to disconnect it."""
+
 drop_next_produce_response = threading.Event()
+
+
+def drop_produce_response(request: bytes, response: bytes) -> bytes | None:
+    if request[4:6] == PRODUCE_API_KEY and drop_next_produce_response.is_set():
+        drop_next_produce_response.clear()
+        return None
+    return response
 
 
 def read_frames(connection: socket.socket) -> Iterator[bytes]:
@@ -26,30 +36,30 @@ def read_frames(connection: socket.socket) -> Iterator[bytes]:
             yield size + stream.read(int.from_bytes(size))
 
 
-def forward(client: socket.socket, broker_address: tuple[str, int], replacements: dict[bytes, bytes]) -> None:
+def forward(client: socket.socket, address: tuple[str, int], replacements: dict[bytes, bytes], fault: Fault) -> None:
     """Forward one request and its response at a time, as a broker handles them."""
-    with suppress(OSError), client, socket.create_connection(broker_address) as broker:
+    with suppress(OSError), client, socket.create_connection(address) as broker:
         responses = read_frames(broker)
         for request in read_frames(client):
             broker.sendall(request)
             response = next(responses, None)
             if response is None:
                 return
-            if request[4:6] == PRODUCE_API_KEY and drop_next_produce_response.is_set():
-                drop_next_produce_response.clear()
+            response = fault(request, response)
+            if response is None:
                 return
             for old, new in replacements.items():
                 response = response.replace(old, new)
             client.sendall(response)
 
 
-def accept(listener: socket.socket, broker_address: tuple[str, int], replacements: dict[bytes, bytes]) -> None:
+def accept(listener: socket.socket, address: tuple[str, int], replacements: dict[bytes, bytes], fault: Fault) -> None:
     while True:
         client, _ = listener.accept()
-        threading.Thread(target=forward, args=(client, broker_address, replacements), daemon=True).start()
+        threading.Thread(target=forward, args=(client, address, replacements, fault), daemon=True).start()
 
 
-def start_forwarders(broker_addresses: list[tuple[str, int]]) -> str:
+def start_forwarders(broker_addresses: list[tuple[str, int]], fault: Fault) -> str:
     """Put a forwarder in front of each broker, and return their addresses for ``bootstrap.servers``."""
     listeners = {address: socket.create_server(("127.0.0.1", 0)) for address in broker_addresses}
     ports = {address: listener.getsockname()[1] for address, listener in listeners.items()}
@@ -59,7 +69,7 @@ def start_forwarders(broker_addresses: list[tuple[str, int]]) -> str:
         for (host, port), new_port in ports.items()
     }
     for address, listener in listeners.items():
-        threading.Thread(target=accept, args=(listener, address, replacements), daemon=True).start()
+        threading.Thread(target=accept, args=(listener, address, replacements, fault), daemon=True).start()
     return ",".join(f"127.0.0.1:{port}" for port in ports.values())
 
 
@@ -92,7 +102,7 @@ def main() -> None:
     else:
         direct_client = Producer({"test.mock.num.brokers": options.mock_brokers})
     brokers = direct_client.list_topics(name).brokers.values()
-    bootstrap_servers = start_forwarders([(broker.host, broker.port) for broker in brokers])
+    bootstrap_servers = start_forwarders([(broker.host, broker.port) for broker in brokers], drop_produce_response)
 
     consumer = Consumer({"bootstrap.servers": bootstrap_servers, "group.id": name})
     settings = dict(setting.split("=", 1) for setting in options.settings)
