@@ -30,7 +30,7 @@ EXPECTED_OUTCOMES = {
     "confluent-kafka-default": {"duplicated"},
     "sarama-default": {"duplicated"},
     "confluent-kafka-commit-first": {"lost"},
-    # docs/dev/client-tests.md has the defect of librdkafka behind this.
+    # docs/dev/upstream-defects.md has the defect of librdkafka behind this.
     "confluent-kafka-transactional": {"hung"},
 }
 """The outcomes of each application's wrong cases. All other applications are correct."""
@@ -84,7 +84,7 @@ def list_surprises(trial: Trial) -> Iterator[str]:
 
 
 def _is_known_race(trial: Trial, case: dict[str, Any]) -> bool:
-    """Whether this is the hang of Java's producer that docs/dev/client-tests.md describes."""
+    """Whether this is the hang of Java's producer that docs/dev/upstream-defects.md describes."""
     return (trial.name, case["outcome"]) == ("java-transactional", "hung") and case["fault"].startswith("rejected-")
 
 

@@ -28,10 +28,10 @@ The producers and the transactional relays run with `--exactly-once`.
 The times are from {os.cpu_count()} cores: the median run of a case, and the full run with the brokers' start.
 
 The transactional relay on confluent-kafka runs on one broker, where it hits
-[a defect of librdkafka 2.16](../dev/client-tests.md#a-hang-in-confluent-kafka-216).
+[a defect of librdkafka 2.16](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216).
 `metadata.recovery.strategy=none` avoids that.
 In some runs, the Java relay is `hung` at `rejected-write` or `rejected-batch`, by
-[a defect of its producer](../dev/client-tests.md#aborted-offsets-in-the-java-producer).
+[a defect of its producer](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer).
 """
 _SUMMARY_TITLES = ("Client", "Application", "Settings", "Verdict", "Wrong cases", "Per case", "In full")
 _FAILURE_TITLES = ("Client", "Application", "Outcome", "Cases, with the wrong runs of the repetition")

@@ -23,5 +23,5 @@ def send_or_raise(producer, topic, value, key=None):
 def create_producer(servers, entries=()):
     """Return a producer. ``entries`` are further settings, each as NAME=VALUE."""
     settings = dict(entry.split("=") for entry in entries)
-    # With the default strategy, librdkafka 2.16 can hang after a lost connection; see docs/dev/client-tests.md.
+    # With the default strategy, librdkafka 2.16 can hang after a lost connection; see docs/dev/upstream-defects.md.
     return Producer({"bootstrap.servers": servers, "metadata.recovery.strategy": "none", **settings})

@@ -165,7 +165,7 @@ class TransactionalRelay:
 
 
 def create_producer(bootstrap_server: str, settings: dict[str, object]) -> Producer:
-    # With the default strategy, librdkafka 2.16 can hang after a lost connection; see docs/dev/client-tests.md.
+    # With the default strategy, librdkafka 2.16 can hang after a lost connection; see docs/dev/upstream-defects.md.
     return Producer({"bootstrap.servers": bootstrap_server, "metadata.recovery.strategy": "none", **settings})
 
 
