@@ -38,7 +38,7 @@ FORMS = (
         name="fuzz",
         area="codec",
         summary="random and damaged input for the codec, many times as much as in the tests",
-        command=f"{_SEEDED} pytest -q -rA tests/property",
+        command=f"{_SEEDED} pytest -q -rA tests/property --ignore {_UPGRADES} --ignore tests/property/delivery",
         defaults=_ROUNDS,
         needs=(NATIVE_CODEC,),
     ),
