@@ -194,10 +194,10 @@ AVOIDED: Sequence[AvoidedRequest] = (
         ),
         real_error=ErrorCode.UNKNOWN_SERVER_ERROR,
     ),
-    # This entry must stay last, because the real node cannot restart after its example.
+    # This entry must stay last, because the real node may not restart after its example.
     AvoidedRequest(
         name="a broker's listener without a name",
-        reason="the mock accepts it, while a real controller writes it and then crashes on every replay",
+        reason="the mock accepts it, while a real controller writes it and then crashes when it applies it",
         effect=Effect.CRASHES,
         matches=_has_nameless_listener,
         example=build_broker_registration(_NEW_NODE_ID, listener=""),
