@@ -9,12 +9,13 @@ from kafkaupgrade.inspection.client_evidence.log_records import (
     RECORD_END,
     RECORD_HEADER,
     extract_json,
+    find_quote,
 )
 
 _HEADER_FIELDS = (RECORD_HEADER, b"requestApiKey", b"requestApiVersion")
-_LAST_FIELDS = (b"totalTimeMs", b"responseQueueTimeMs", RECORD_END)
+LAST_FIELDS = frozenset({b"totalTimeMs", b"responseQueueTimeMs", RECORD_END})
 # The server log has some of these names before a "=".
-_FIELDS = {name: re.compile(name + rb"(?![=\w])") for name in (*_HEADER_FIELDS, *_LAST_FIELDS)}
+_FIELDS = {name: re.compile(name + rb"(?![=\w])") for name in (*_HEADER_FIELDS, *LAST_FIELDS)}
 """Each record has each of these once. There are several, since an unknown prefix of a line may split any one."""
 
 _HEADER_END = re.compile(rb'\}, ?[\\"]+request')
@@ -22,10 +23,17 @@ _MIN_RUNTIME_LINE_BYTES = 8_000
 """Runtimes split a line only beyond this, and not all of their joints are known."""
 
 
-def has_fragment(text: bytes, *, is_record_open: bool) -> bool:
-    """Return whether text without a start has a part of a record, other than the end of the open one."""
+def has_fragment(text: bytes, awaited_fields: frozenset[bytes]) -> bool:
+    """Return whether text without a start has a part of a record, other than the fields that the open one lacks."""
     counts = _count_fields(join_lines(text))
-    return any(count > (is_record_open and name in _LAST_FIELDS) for name, count in counts.items())
+    return any(count > (name in awaited_fields) for name, count in counts.items())
+
+
+def select_missing_fields(text: bytes, fields: frozenset[bytes]) -> frozenset[bytes]:
+    """Return those of the fields that the text does not have as keys, even across line breaks."""
+    joined = join_lines(text)
+    key_end = find_quote(joined) + b":"
+    return frozenset(name for name in fields if name + key_end not in joined)
 
 
 def is_mixed(text: bytes) -> bool:

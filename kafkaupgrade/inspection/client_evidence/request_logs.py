@@ -21,7 +21,12 @@ from kafkaupgrade.inspection.client_evidence.log_records import (
     parse_time,
 )
 from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
-from kafkaupgrade.inspection.client_evidence.record_fragments import has_fragment, is_mixed
+from kafkaupgrade.inspection.client_evidence.record_fragments import (
+    LAST_FIELDS,
+    has_fragment,
+    is_mixed,
+    select_missing_fields,
+)
 from kafkaupgrade.inspection.client_evidence.rejections import Rejections
 from kafkaupgrade.inspection.client_evidence.server_lines import BROKER_MARK, ServerLines
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sightings
@@ -62,6 +67,8 @@ class _LogReader:
         self._is_readable = True
         self._is_text = True
         self._is_record_open = False
+        self._awaited_fields = frozenset[bytes]()
+        """The last fields that the open record lacks. It stays open if a line break splits the name of its last one."""
         self._has_server_lines = False
         self._omits_rejections = False
         self._shows_release = False
@@ -109,13 +116,14 @@ class _LogReader:
             return
         start = find_next_start(text, -1)
         # A record that is longer than a block goes on here.
-        self._is_readable &= not has_fragment(text[:start], is_record_open=self._is_record_open)
+        self._is_readable &= not has_fragment(text[:start], self._awaited_fields)
         other_parts = [self._take_other_text(text[:start])]
         while start < len(text):
             limit = self._judge_record(text, start)
             record = text[start:limit]
             self._is_readable &= not is_mixed(record)
             self._is_record_open = True
+            self._awaited_fields = LAST_FIELDS
             other_parts.append(self._take_other_text(record))
             start = limit
         self._server_lines.read(b"".join(other_parts))
@@ -125,10 +133,13 @@ class _LogReader:
         other_text = text
         if self._is_record_open and (end := find_end(text)) is not None:
             self._is_record_open = False
+            self._awaited_fields = frozenset()
             # Other lines may lie between the parts of a split record.
             first_break = text.find(b"\n", 0, end)
             other_text = text[end if first_break < 0 else first_break :]
             text = text[end:]
+        elif self._awaited_fields:
+            self._awaited_fields = select_missing_fields(text, self._awaited_fields)
         # A response may have the names of all loggers.
         if not self._is_record_open and not self._has_server_lines:
             self._has_server_lines = BROKER_MARK.search(text) is not None

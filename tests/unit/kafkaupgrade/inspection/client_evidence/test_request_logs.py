@@ -260,6 +260,17 @@ def test_a_record_without_its_start_is_not_checked(tmp_path, earlier, lost_bytes
     ).is_complete
 
 
+@pytest.mark.parametrize("joint", ["\n", "\n> "])
+def test_end_of_a_lost_record_does_not_pass_for_an_earlier_end_with_a_line_break(tmp_path, monkeypatch, joint):
+    accepted = build_line(api=(0, 9))
+    wrapped = accepted.replace("clientInformation", f"client{joint}Information")
+    whole_records = accepted * 4 + wrapped + accepted * 4
+    monkeypatch.setattr(log_blocks, "BLOCK_BYTES", 700)
+
+    assert read(tmp_path, whole_records).is_complete
+    assert not read(tmp_path, whole_records + build_line()[200:]).is_complete
+
+
 def test_a_record_beyond_the_size_limit_raises_no_doubt(tmp_path):
     lines = [build_line(api=(3, 9), response="x" * 2 * log_blocks.MAX_RECORD_BYTES), build_line(api=(0, 9))]
 
