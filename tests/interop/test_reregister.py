@@ -40,7 +40,11 @@ def reregister(node, controller_id):
 
 async def read_registrations(node):
     async with RegistrationReader(node.bootstrap) as reader:
-        return (await reader.catch_up(Registrations())).controllers
+        registrations = (await reader.catch_up(Registrations())).controllers
+    # A snapshot may list the features in another order than the log did.
+    for registration in registrations.values():
+        registration.features.sort(key=lambda feature: feature.name)
+    return registrations
 
 
 def assert_rejected(node, controller_id, reason):
