@@ -72,13 +72,18 @@ class _Placement(NamedTuple):
 
 
 def build_change_record(
-    old: PartitionRecord, topic_id: uuid.UUID, wish: PartitionChange, around: PartitionContext
+    old: PartitionRecord,
+    topic_id: uuid.UUID,
+    wish: PartitionChange,
+    around: PartitionContext,
+    *,
+    needs_full_isr: bool = False,
 ) -> PartitionChangeRecord | None:
     """Build the record that applies the change ``wish`` to the partition ``old``, as far as the rules allow.
 
-    Returns ``None`` if nothing changes.
+    Returns ``None`` if nothing changes. With ``needs_full_isr``, each reassignment waits for all its final replicas.
     """
-    placement = _complete_reassignment(_apply_change(old, wish))
+    placement = _complete_reassignment(_apply_change(old, wish), needs_full_isr=needs_full_isr)
     isr, replicas, removing, adding = placement
     elr = _compute_elr(old, isr, wish.crashed, around)
     recovery_state = old.leader_recovery_state if wish.recovery_state is None else wish.recovery_state
@@ -169,7 +174,7 @@ def _apply_change(old: PartitionRecord, change: PartitionChange) -> _Placement:
     return _Placement(list(isr), list(replicas), list(removing), list(adding))
 
 
-def _complete_reassignment(placement: _Placement) -> _Placement:
+def _complete_reassignment(placement: _Placement, *, needs_full_isr: bool) -> _Placement:
     """Return the final placement if a reassignment can complete, and otherwise the placement unchanged.
 
     A reassignment completes once all added replicas are in sync. If it reduces the number of replicas, all remaining
@@ -182,7 +187,7 @@ def _complete_reassignment(placement: _Placement) -> _Placement:
     final_isr = [replica for replica in isr if replica not in removing]
     final_replicas = [replica for replica in replicas if replica not in removing]
     must_be_in_sync = set(adding)
-    if len(adding) < len(removing):
+    if needs_full_isr or len(adding) < len(removing):
         must_be_in_sync.update(final_replicas)
     if final_isr and final_replicas and must_be_in_sync <= set(final_isr):
         return _Placement(final_isr, final_replicas, removing=[], adding=[])

@@ -36,6 +36,9 @@ UNCLEAN_LEADER_ELECTION = "unclean.leader.election.enable"
 _DIRECTORY_ASSIGNMENT_KEEPS_ELR = "4.3"
 """Before this release, a directory assignment ignores the ELR feature, which clears the partition's ELR."""
 
+_REASSIGNMENT_TOLERATES_LAG = "4.3"
+"""Before this release, a reassignment also waits until each replica that stays is in sync."""
+
 BATCH_SIZE = 1000
 """An event that concerns more partitions is written in several batches."""
 
@@ -89,6 +92,7 @@ class PartitionChanges:
                 self._online_directories[broker.broker_id] = frozenset(broker.log_dirs)
 
         self._is_elr_enabled = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
+        self._needs_full_isr = not is_since(node.config.release, _REASSIGNMENT_TOLERATES_LAG)
         self._min_isr_of = cache(partial(_find_min_isr, node))
         self.election_of = cache(partial(_find_default_election, node))
         """Returns the default election type for a topic id."""
@@ -109,7 +113,9 @@ class PartitionChanges:
         metadata_version = node.pending.features.metadata_version or 0
 
         context = PartitionContext(may_lead, directory_of, min_isr, uses_elr, metadata_version)
-        return change_builder.build_change_record(partition, topic_id, wish, context)
+        return change_builder.build_change_record(
+            partition, topic_id, wish, context, needs_full_isr=self._needs_full_isr
+        )
 
     def build_records(
         self, concerned: Iterable[TopicPartitionState], *, crashed: bool = False, election: Election | None = None
@@ -123,7 +129,8 @@ class PartitionChanges:
         for state in concerned:
             partition = state.partition
             isr = [replica for replica in partition.isr if replica not in self._leaving_ids]
-            if not isr and not self._is_elr_enabled and partition.leader in partition.isr:
+            do_several_leave = not isr and len(partition.isr) > 1
+            if do_several_leave and not self._is_elr_enabled and partition.leader in partition.isr:
                 # If several brokers leave together, the leader counts as the last in-sync replica.
                 isr = [partition.leader]
             crashed_id = min(self._leaving_ids) if crashed else None
