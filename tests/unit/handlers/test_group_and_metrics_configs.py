@@ -109,6 +109,12 @@ async def test_client_metrics_errors_are_checked_in_kafkas_order(configs, expect
         assert await replace_configs(peer, METRICS, "g", configs) == expected_error
 
 
+@pytest.mark.parametrize(("release", "error"), [("4.1", ErrorCode.INVALID_REQUEST), ("4.2", ErrorCode.INVALID_CONFIG)])
+async def test_empty_selector_is_rejected_before_the_interval_only_from_4_2_on(release, error):
+    async with running_controller(release=release) as peer:
+        assert await replace_configs(peer, METRICS, "g", [("match", "client_id=a,"), ("interval.ms", "1")]) == error
+
+
 @pytest.mark.parametrize("operation", [APPEND, SUBTRACT])
 @pytest.mark.parametrize(
     ("resource_type", "key"),

@@ -32,6 +32,7 @@ from kafkaproto.kraft.controller_rules.release_changes import (
     IGNORES_REMOVED_CONFIGS,
     REGISTERED_CONTROLLER_CONFIGS,
     REMOVED_TOPIC_CONFIGS,
+    VALIDATES_METRICS_LISTS,
 )
 from kafkaproto.kraft.metadata.acls import CLUSTER, AclPattern
 from kafkaproto.kraft.metadata.configs import Resource
@@ -310,7 +311,7 @@ def check_values(node: NodeState, resource: Resource, result: Mapping[str, str],
     if not is_broker:
         _check_configs_are_defined(config_def, resource, values)
     level = node.pending.features.metadata_version if settings.validation else None
-    _check_each_value(config_def, resource, values, level)
+    _check_each_value(config_def, resource, values, level, node.config.release)
     if resource.type == ConfigResourceType.TOPIC:
         _check_topic_consistency(config_def, new_configs=result, checked=values)
 
@@ -339,24 +340,29 @@ def _check_configs_are_defined(config_def: ConfigDef, resource: Resource, names:
             raise ApiError(code, f"no {noun} has a config {name}")
 
 
-def _check_each_value(config_def: ConfigDef, resource: Resource, values: Mapping[str, str], level: int | None) -> None:
+def _check_each_value(
+    config_def: ConfigDef, resource: Resource, values: Mapping[str, str], level: int | None, release: str
+) -> None:
     """Raise one ``ApiError`` for all invalid values. With a ``level``, the rules of that metadata.version apply too."""
     violations: list[Violation] = []
     for name, value in values.items():
         violations += config_def.violations(name, value, level)
     if violations:
         is_subscription = resource.type == ConfigResourceType.CLIENT_METRICS
-        is_range_error = _is_interval_out_of_range(config_def, values, violations)
+        is_range_error = _is_interval_out_of_range(config_def, values, violations, release)
         code = ErrorCode.INVALID_REQUEST if is_subscription and is_range_error else ErrorCode.INVALID_CONFIG
         raise ApiError(code, "; ".join(str(violation) for violation in violations))
 
 
 def _is_interval_out_of_range(
-    config_def: ConfigDef, values: Mapping[str, str], violations: Sequence[Violation]
+    config_def: ConfigDef, values: Mapping[str, str], violations: Sequence[Violation], release: str
 ) -> bool:
-    """Return whether interval.ms is among the violations, and every rejected value at least has the correct type."""
+    """Return whether interval.ms is among the violations, and no value has failed an earlier check."""
     names = [violation.config for violation in violations]
-    return all(_is_parsable(config_def, name, values[name]) for name in names) and INTERVAL in names
+    if INTERVAL not in names:
+        return False
+    parsed_first = names if is_since(release, VALIDATES_METRICS_LISTS) else [INTERVAL]
+    return all(_is_parsable(config_def, name, values[name]) for name in parsed_first)
 
 
 def _check_topic_consistency(config_def: ConfigDef, new_configs: Mapping[str, str], checked: Mapping[str, str]) -> None:
