@@ -10,6 +10,7 @@ from mockcontroller import running
 from tests.differential.broker_exceptions import AVOIDED
 from tests.differential.broker_side import BrokerSide
 from tests.differential.broker_steps import READS
+from tests.differential.controller_exceptions import NAMED_FEATURE
 from tests.differential.pair import Pair, Scenario, Tally
 from tests.differential.responses import Response
 from tests.differential.side import Side
@@ -23,7 +24,7 @@ class BrokerPair(Pair):
 
     read_apis = frozenset(READS)
     avoided = AVOIDED
-    allowed_differences = ()
+    allowed_differences = (NAMED_FEATURE,)
 
     real: BrokerSide
     mock: BrokerSide

@@ -108,6 +108,17 @@ def _names_another_node(difference: Difference) -> bool:
     return any(real_mentions <= extract_mentions({"errorMessage": rejection.text}) for rejection in similar)
 
 
+def _names_another_feature(difference: Difference) -> bool:
+    """Match a dry run in which the mock has found Kafka's reason first, but names that node for metadata.version."""
+    if not difference.rejections or difference.error_codes != {ErrorCode.INVALID_UPDATE_VERSION}:
+        return False
+    first, *others = difference.rejections
+    blocked_features = {other.update.feature for other in others if other.node_id == first.node_id}
+    if not difference.message.validate_only or first.node_id is None or METADATA_VERSION not in blocked_features:
+        return False
+    return extract_mentions(difference.real) <= extract_mentions({"errorMessage": first.text})
+
+
 def _build_offline_directory_heartbeat(view: View) -> Message:
     return BrokerHeartbeatRequest(
         broker_id=_BROKER_ID,
@@ -204,7 +215,15 @@ AVOIDED: Sequence[AvoidedRequest] = (
     ),
 )
 
+NAMED_FEATURE = AllowedDifference(
+    name="which of a node's unsupported features a dry run names",
+    reason="the mock names each node once, and prefers metadata.version",
+    matches=_names_another_feature,
+    example=[build_feature_update({"group.version": 98, METADATA_VERSION: 99}, validate_only=True)],
+)
+
 ALLOWED_DIFFERENCES: Sequence[AllowedDifference] = (
+    NAMED_FEATURE,
     AllowedDifference(
         name="which of several nodes is named",
         reason="a real controller names the first node in hash order, and the mock the node with the lowest id",

@@ -1,9 +1,11 @@
 """What the comparison with Kafka 3.9 and 4.0 excludes, in addition to `controller_exceptions`."""
 
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.messages import UnregisterBrokerRequest
+from kafkaproto.kraft.controller_rules.release_changes import GROUP_CONFIGS
+from kafkaproto.messages import AlterConfigsRequest, UnregisterBrokerRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from tests.differential.exceptions import AllowedDifference
 
 SKIPPED_RESOURCE_TYPES = {
@@ -13,6 +15,18 @@ SKIPPED_RESOURCE_TYPES = {
     "4.0": {ConfigResourceType.BROKER_LOGGER},
 }
 """By release, the types of config resource that are not compared."""
+
+
+def is_skipped(request, release):
+    """Whether a request cannot be compared on this release."""
+    resources = getattr(request, "resources", ())
+    if any(resource.resource_type in SKIPPED_RESOURCE_TYPES.get(release, ()) for resource in resources):
+        return True
+    if is_since(release, GROUP_CONFIGS) or not isinstance(request, AlterConfigsRequest):
+        return False
+    # A controller never responds if two resources of an unknown type have one name; see docs/dev/upstream-defects.md.
+    groups = [resource.resource_name for resource in resources if resource.resource_type == ConfigResourceType.GROUP]
+    return len(set(groups)) < len(groups)
 
 
 def _summarize_api_versions(response):

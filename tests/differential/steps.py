@@ -135,9 +135,9 @@ def build_controller_registration(
     return fixed_step(version=0, message=request)
 
 
-def build_feature_update(levels: Mapping[str, int]) -> Step:
+def build_feature_update(levels: Mapping[str, int], *, validate_only: bool = False) -> Step:
     updates = [FeatureUpdateKey(feature=name, max_version_level=level) for name, level in levels.items()]
-    return fixed_step(version=2, message=UpdateFeaturesRequest(feature_updates=updates))
+    return fixed_step(version=2, message=UpdateFeaturesRequest(feature_updates=updates, validate_only=validate_only))
 
 
 def build_topic_creation(name: str, broker_id: int) -> Step:

@@ -13,6 +13,7 @@ from tests.differential.broker_exceptions import AVOIDED
 from tests.differential.broker_pair import BrokerPair, running_broker_pair
 from tests.differential.broker_steps import draw_broker_step
 from tests.differential.config_steps import build_root_logger_change
+from tests.differential.controller_exceptions import NAMED_FEATURE
 from tests.differential.pair import Tally
 from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST, NEWEST_RELEASE
@@ -47,4 +48,4 @@ def test_l1_mock_broker_responses_match_kafka(kafka_tools: GetKafkaTools, tmp_pa
 
     print(tally)
     assert sum(tally.compared.values()) > MIN_COMPARED_STEPS * ROUNDS
-    assert tally.excluded.keys() == {avoided.name for avoided in AVOIDED}
+    assert tally.excluded.keys() - {NAMED_FEATURE.name} == {avoided.name for avoided in AVOIDED}

@@ -16,11 +16,11 @@ from kafkaproto.messages import alter_client_quotas_request as quotas
 from kafkaproto.messages import incremental_alter_configs_request as configs
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import KRAFT_VERSION, RELEASES, release_facts
-from tests.differential.config_steps import BROKER, TOPICS, build_root_logger_change
+from tests.differential.config_steps import BROKER, METRICS, TOPICS, build_root_logger_change
 from tests.differential.controller_exceptions import ALLOWED_DIFFERENCES
 from tests.differential.controller_steps import WEIGHTS, draw_step
 from tests.differential.pair import Scenario, Tally, running_pair
-from tests.differential.release_exceptions import RELEASE_DIFFERENCES, SKIPPED_RESOURCE_TYPES
+from tests.differential.release_exceptions import RELEASE_DIFFERENCES, is_skipped
 from tests.differential.steps import (
     build_broker_registration,
     build_feature_update,
@@ -67,6 +67,14 @@ def _generate_oversized_steps():
     yield fixed_step(version=1, message=AlterClientQuotasRequest(entries=entries))
 
 
+def _build_invalid_subscription():
+    """Build a request with two invalid values. The release decides which of them gives the error code."""
+    values = {"match": "client_id=a,", "interval.ms": "1"}
+    changes = [configs.AlterableConfig(name=name, value=value) for name, value in values.items()]
+    resource = configs.AlterConfigsResource(resource_type=METRICS, resource_name="invalid", configs=changes)
+    return fixed_step(version=1, message=IncrementalAlterConfigsRequest(resources=[resource]))
+
+
 def _generate_steps(release, rng):
     yield build_root_logger_change()
     # Topic configs need topics, and those need unfenced brokers. The rest of TOPICS stay unknown.
@@ -88,17 +96,17 @@ def _list_round_steps(release, round_index):
     steps = list(_generate_steps(release, random.Random(f"{SEED + round_index} {release}")))
     if round_index == 0:
         # These steps are not random, so one round is enough.
+        steps.append(_build_invalid_subscription())
         steps += _generate_oversized_steps()
     return steps
 
 
 def _compare_steps(pair, steps, release):
-    """Compare each step at a version that the release has, unless it names a skipped resource type."""
+    """Compare each step at a version that the release has, unless it is skipped there."""
     apis = release_facts(release).apis
     for step in steps:
         request = step.message(pair.real.view)
-        resource_types = {resource.resource_type for resource in getattr(request, "resources", ())}
-        if resource_types & SKIPPED_RESOURCE_TYPES.get(release, set()):
+        if is_skipped(request, release):
             continue
         max_version = apis[request.schema().api_key].max
         pair.compare(replace(step, version=min(step.version, max_version)))
