@@ -75,11 +75,15 @@ class _LogReader:
 
     def read_block(self, block: bytes) -> None:
         """Judge the records of a block, and read the text between them."""
+        first_start = block.find(RECORD_START)
+        if first_start >= 0 and not has_fragment(block[:first_start], awaited_fields=frozenset()):
+            # An open record was cut off. The parser would not see that, if the quick search removes the next ones.
+            self._awaited_fields = frozenset()
         self._parse(_BROKEN_START.sub(RECORD_START, self._search.reduce(block)))
         last_start = find_previous_start(block, len(block))
         if last_start >= 0:
             # The quick search may remove the records that give the period.
-            for start in (block.find(RECORD_START), last_start):
+            for start in (first_start, last_start):
                 self._extend_period(find_time(*_cut_record(block, start)))
         else:
             self._is_text &= not any(byte in block for byte in _BINARY_BYTES)

@@ -271,6 +271,18 @@ def test_end_of_a_lost_record_does_not_pass_for_an_earlier_end_with_a_line_break
     assert not read(tmp_path, whole_records + build_line()[200:]).is_complete
 
 
+@pytest.mark.parametrize("block_bytes", [700, 3_000])
+def test_end_of_a_lost_record_does_not_complete_one_that_was_cut_off_earlier(tmp_path, monkeypatch, block_bytes):
+    accepted = build_line(api=(0, 9))
+    cut_line, _, _ = accepted.partition('"connection"')
+    monkeypatch.setattr(log_blocks, "BLOCK_BYTES", block_bytes)
+
+    for distance in range(1, 20):
+        text = f"{accepted * 10}{cut_line}\n{accepted * distance}"
+        assert read(tmp_path, text).is_complete, distance
+        assert not read(tmp_path, text + build_line()[200:] + accepted).is_complete, distance
+
+
 def test_a_record_beyond_the_size_limit_raises_no_doubt(tmp_path):
     lines = [build_line(api=(3, 9), response="x" * 2 * log_blocks.MAX_RECORD_BYTES), build_line(api=(0, 9))]
 
