@@ -116,7 +116,10 @@ def _names_another_feature(difference: Difference) -> bool:
     blocked_features = {other.update.feature for other in others if other.node_id == first.node_id}
     if not difference.message.validate_only or first.node_id is None or METADATA_VERSION not in blocked_features:
         return False
-    return extract_mentions(difference.real) <= extract_mentions({"errorMessage": first.text})
+    if not {METADATA_VERSION, str(first.node_id)} <= extract_mentions(difference.mock):
+        return False
+    real_mentions = extract_mentions(difference.real)
+    return bool(real_mentions) and real_mentions <= extract_mentions({"errorMessage": first.text})
 
 
 def _build_offline_directory_heartbeat(view: View) -> Message:
