@@ -56,6 +56,7 @@ FORMS = (
         command=f"{_SEEDED} pytest -q -rA tests/interop/test_wireshark.py",
         defaults=_ROUNDS,
         needs=(require_program("tshark"),),
+        duration="2 minutes on busy cores",
     ),
     Form(
         name="capture-test",
@@ -63,6 +64,7 @@ FORMS = (
         summary="explain captures of 600 MB under a memory limit",
         command="KAFKAPROTO_ROUNDS=2 PYTEST_TIMEOUT=0 pytest -q tests/soak/test_large_captures.py",
         needs=(LINUX,),
+        duration="3 minutes on busy cores",
     ),
     Form(
         name="differential",
@@ -79,6 +81,7 @@ FORMS = (
         command=f"{_SEEDED} {_SERIAL} tests/unit/controller/test_random_histories.py"
         " tests/unit/handlers/test_partition_histories.py",
         defaults=_ROUNDS,
+        duration="4 minutes on busy cores",
     ),
     Form(
         name="handshake-test",
@@ -94,6 +97,7 @@ FORMS = (
         summary="kill -9 a mock with a data directory in the middle of writes",
         command="python -m tests.soak.kill --rounds {KILLS} --seed={KAFKAPROTO_SEED}",
         defaults={"KILLS": "100"},
+        duration="3 minutes on busy cores",
     ),
     Form(
         name="power-test",
@@ -102,6 +106,7 @@ FORMS = (
         command="python -m tests.soak.power --rounds {ROUNDS} --seed={KAFKAPROTO_SEED}",
         defaults=_ROUNDS,
         needs=(LINUX,),
+        duration="5 minutes on busy cores",
     ),
     Form(
         name="disk-test",
@@ -110,6 +115,7 @@ FORMS = (
         command="python -m tests.soak.failing --rounds {ROUNDS} --seed={KAFKAPROTO_SEED}",
         defaults=_ROUNDS,
         needs=(LINUX,),
+        duration="2 minutes on busy cores",
     ),
     Form(
         name="follow-test",
@@ -156,6 +162,7 @@ FORMS = (
         summary="kill apply at each of its steps on mock clusters, and resume it",
         command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_resumption.py {_UPGRADES}/test_transitions.py",
         defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "5"},
+        duration="25 minutes on busy cores",
     ),
     Form(
         name="batch-test",
@@ -212,6 +219,7 @@ FORMS = (
         " tests/interop/test_reregister.py tests/interop/test_tool_output_for_configs.py",
         defaults=_ROUNDS | _RELEASES,
         needs=KAFKA,
+        duration="11 minutes on busy cores",
     ),
     Form(
         name="clients-test",
@@ -219,6 +227,7 @@ FORMS = (
         summary="clients in five languages at the mock",
         command="python -m tests.clients",
         needs=_ALL_CLIENTS,
+        duration="16 minutes on busy cores",
         page="docs/reference/clients.md",
     ),
     Form(
@@ -261,6 +270,7 @@ FORMS = (
         summary="all default cases on a correct relay, also on a busy machine, and on the defect of each situation",
         command="python -m tests.clients.correct_relay",
         needs=KAFKA,
+        duration="83 minutes on busy cores",
     ),
     Form(
         name="client-defects-test",
