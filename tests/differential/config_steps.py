@@ -8,6 +8,7 @@ keeps all its previous values.
 from __future__ import annotations
 
 import random
+import re
 from collections.abc import Mapping, Sequence
 
 from kafkaproto.constants import METADATA_TOPIC, ConfigOperation, ConfigResourceType
@@ -219,7 +220,17 @@ def draw_alter_configs(rng: random.Random, _version: int) -> Message:
         resources.append(
             alter_configs_request.AlterConfigsResource(resource_type=resource_type, resource_name=name, configs=configs)
         )
-    return AlterConfigsRequest(resources=resources, validate_only=rng.random() < 0.3)
+    validate_only = rng.random() < 0.3 or _has_prefixed_broker_id(resources)
+    return AlterConfigsRequest(resources=resources, validate_only=validate_only)
+
+
+def _has_prefixed_broker_id(resources) -> bool:
+    """Once it has stored a config for such an id, a real controller resigns when it enables eligible leader replicas.
+
+    That is the case signed-broker-id of docs/dev/upstream-defects.md.
+    """
+    names = [resource.resource_name for resource in resources if resource.resource_type == BROKER]
+    return any(re.fullmatch(r"[+0]\d+", name) for name in names)
 
 
 def _draw_required_configs(rng: random.Random, resource_type: int, name: str) -> list[tuple[str, str | None]]:
@@ -244,7 +255,8 @@ def draw_incremental_alter_configs(rng: random.Random, _version: int) -> Message
                 resource_type=resource_type, resource_name=name, configs=configs
             )
         )
-    return IncrementalAlterConfigsRequest(resources=resources, validate_only=rng.random() < 0.2)
+    validate_only = rng.random() < 0.2 or _has_prefixed_broker_id(resources)
+    return IncrementalAlterConfigsRequest(resources=resources, validate_only=validate_only)
 
 
 def _draw_operation(rng: random.Random, value: str | None) -> int:

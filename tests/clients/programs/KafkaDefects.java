@@ -59,6 +59,7 @@ public class KafkaDefects {
         cases.put("negative-broker-id", KafkaDefects::placeOnNegativeId);
         cases.put("port-zero", KafkaDefects::registerPortZero);
         cases.put("null-append", KafkaDefects::appendNull);
+        cases.put("signed-broker-id", KafkaDefects::enableElrAfterSignedId);
         cases.put("duplicate-resource", KafkaDefects::alterResourceTwice);
         cases.put("scram-replacement", KafkaDefects::replaceLastCredential);
         cases.put("padded-group-config", KafkaDefects::padGroupConfig);
@@ -211,6 +212,17 @@ public class KafkaDefects {
         Node node = Node.startController();
         new SimulatedBroker(node, 5).createTopic();
         return node.observe(1, buildTopicChange(AlterConfigOp.OpType.APPEND, "cleanup.policy", null));
+    }
+
+    private static String enableElrAfterSignedId() throws Exception {
+        Node node = Node.startCombined();
+        var update = new UpdateFeaturesRequestData.FeatureUpdateKey().setFeature("eligible.leader.replicas.version");
+        var request = new UpdateFeaturesRequestData();
+        request.featureUpdates().add(update.setUpgradeType(FeatureUpdate.UpgradeType.SAFE_DOWNGRADE.code()));
+        node.require(node.controllerPort, 1, request);
+        node.setConfigs(new ConfigResource(ConfigResource.Type.BROKER, "+1"), "log.roll.ms=9000");
+        update.setMaxVersionLevel((short) 1).setUpgradeType(FeatureUpdate.UpgradeType.UPGRADE.code());
+        return node.observe(1, request);
     }
 
     private static String alterResourceTwice() throws Exception {
