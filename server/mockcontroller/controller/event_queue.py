@@ -53,22 +53,28 @@ class EventQueue:
         """
         try:
             async with trio.open_nursery() as self._nursery:
-                begin()
-                while True:
-                    if self._events:
-                        await trio.lowlevel.checkpoint()
-                        event = self._events.popleft()
-                        event()
-                    else:
-                        self.idle = True
-                        await self._parking_lot.park()
+                try:
+                    begin()
+                    await self._run_events()
+                finally:
+                    # Other tasks may get a turn after the nursery has closed, and before its block ends.
+                    self._nursery = None
         finally:
             self.idle = False
             self._stopped = True
-            self._nursery = None
             self._events.clear()
             for promise in self._unresolved:
                 promise.fail(trio.ClosedResourceError(ENDED))
+
+    async def _run_events(self) -> None:
+        while True:
+            if self._events:
+                await trio.lowlevel.checkpoint()
+                event = self._events.popleft()
+                event()
+            else:
+                self.idle = True
+                await self._parking_lot.park()
 
     def put(self, event: Callable[[], None]) -> None:
         """Append an event. Raises ``trio.ClosedResourceError`` after the queue has stopped."""

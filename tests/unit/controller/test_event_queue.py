@@ -59,3 +59,23 @@ async def test_stopped_queue_is_not_idle_and_rejects_events() -> None:
     assert not queue.idle
     with pytest.raises(trio.ClosedResourceError):
         queue.put(do_nothing)
+
+
+async def test_starting_a_background_task_raises_nothing_at_any_turn_of_the_stop():
+    async def return_at_once():
+        pass
+
+    # Trio orders the tasks of each turn at random.
+    for attempt in range(50):
+        queue = EventQueue()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(queue.run, lambda: None)
+            await trio.testing.wait_all_tasks_blocked()
+            queue.start_soon(trio.sleep_forever)
+            nursery.cancel_scope.cancel()
+            for _ in range(attempt % 5):
+                await trio.lowlevel.cancel_shielded_checkpoint()
+
+            queue.start_soon(return_at_once)
+
+        assert not queue.idle
