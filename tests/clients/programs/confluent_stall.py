@@ -53,8 +53,11 @@ def main() -> None:
     options = parser.parse_args()
 
     producer = Producer({"bootstrap.servers": options.bootstrap_server})
-    producer.produce(NAME, b"value")
+    errors = []
+    producer.produce(NAME, b"value", on_delivery=lambda error, _: errors.append(error))
     producer.flush()
+    if errors != [None]:
+        raise SystemExit(f"cannot write the record, without which any consumer would seem stalled: {errors}")
     brokers = producer.list_topics(NAME).brokers.values()
     servers = start_forwarders([(broker.host, broker.port) for broker in brokers], reject_first_offset_fetch)
 
