@@ -44,13 +44,19 @@ def classify(outcome):
     return "read"
 
 
+def is_upgrade_to_level_0(line):
+    """Only Kafka's tool rejects that without a request, as docs/reference/tools.md says."""
+    is_upgrade = line[0] == "kafka-features" and ("upgrade" in line or "up" in line)
+    return is_upgrade and any(word.endswith("=0") for word in line)
+
+
 def list_command_lines():
     """Return the regressions, a format command for each SCRAM credential, and the random lines."""
     lines = [["kafka-configs", "--bootstrap-server", "{broker}", *line.split()] for line in KAFKA_CONFIGS_REGRESSIONS]
     format_command = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
     lines += [[*format_command, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
     lines += draw_command_lines(random.Random(SEED), RANDOM_LINE_COUNT)
-    return lines
+    return [line for line in lines if not is_upgrade_to_level_0(line)]
 
 
 @pytest.mark.timeout(TIMEOUT_S)

@@ -207,9 +207,6 @@ def _select_levels(
         feature, level = parse_level(entry)
         if level < 0:
             raise ToolError(f"levels begin at 0: {entry!r}")
-        if level == 0 and arguments.verb == "upgrade":
-            # Kafka's tool sends no request either, even if the feature is at that level.
-            raise ToolError(f"--feature {entry!r}: an upgrade needs a level from 1 on; use disable for level 0")
         _add_level(levels, feature, level)
     _check_not_empty(levels, arguments.verb)
     return levels

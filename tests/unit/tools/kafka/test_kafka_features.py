@@ -76,6 +76,11 @@ def test_describe_fails_for_an_unknown_node(mock: MockController, tmp_path: Path
     assert "77" in err
 
 
+def test_upgrade_of_a_disabled_feature_to_level_0_succeeds(mock: MockController) -> None:
+    code, out, _ = run_at(mock, "upgrade", "--feature", "streams.version=0")
+    assert (code, out) == (0, "streams.version was upgraded to 0.\n")
+
+
 def test_unknown_levels_are_shown_by_number() -> None:
     versions = NodeApiVersions(
         apis={},

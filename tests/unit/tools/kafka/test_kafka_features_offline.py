@@ -136,7 +136,6 @@ def test_usage_error_exits_with_1(arguments: list[str]) -> None:
         pytest.param(["upgrade", "--feature", "a=1", "--feature", "a=2"], id="feature upgraded twice"),
         pytest.param(["disable", "--feature", "a", "--feature", "a"], id="feature disabled twice"),
         pytest.param(["upgrade", "--feature", "a=-1"], id="negative level"),
-        pytest.param(["upgrade", "--feature", "a=0"], id="upgrade to level 0"),
         pytest.param(["upgrade", "--feature", "a=99999"], id="level exceeds int16"),
         pytest.param(["upgrade", "--feature", "a"], id="no level"),
         pytest.param(["upgrade", "--feature", "a=b=c"], id="level is not a number"),
