@@ -96,3 +96,11 @@ def test_second_group_without_commits_gets_the_longer_quiet_time_and_a_warning()
     assert pace.choose_stop(build_status(3, one_of_two._replace(finished_group_count=0))) is None
     assert pace.choose_stop(build_status(3, one_of_two)) is StopReason.QUIET
     assert "no group offsets show when the service has processed topic orders" in next(pace.describe())
+
+
+@pytest.mark.parametrize("fields", [{}, {"output_count": 19}, {"is_rerun": True}])
+def test_service_is_stopped_exactly_when_its_remaining_quiet_time_ends(fields):
+    pace = learn_pace()
+    end_s = 0.5 + pace.compute_remaining_quiet_s(build_status(0.5, **fields))
+    assert pace.choose_stop(build_status(end_s - 0.01, **fields)) is None
+    assert pace.choose_stop(build_status(end_s, **fields)) is StopReason.COMMITTED

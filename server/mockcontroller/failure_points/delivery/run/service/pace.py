@@ -133,13 +133,18 @@ class Pace:
         usual_s = max(self._longest_stuck_s, self._longest_pause_s)
         return status.stuck_s >= min(usual_s, _MAX_BATCH_WAIT_S) + _QUIET_S
 
+    def compute_remaining_quiet_s(self, status: Status) -> float:
+        """Return how much longer the service must be idle to count as done. That is infinite while it has work."""
+        if not self.is_caught_up(status):
+            return math.inf
+        return self._choose_quiet_s(status, has_offsets=self._has_offsets(status)) - status.idle_s
+
     def choose_stop(self, status: Status) -> StopReason | None:
         """Return why the service must be stopped now, if it must."""
         timeout = self._choose_timeout(status)
         if self.is_caught_up(status):
-            has_offsets = self._has_offsets(status)
-            if status.idle_s >= self._choose_quiet_s(status, has_offsets=has_offsets):
-                return StopReason.COMMITTED if has_offsets else StopReason.QUIET
+            if self.compute_remaining_quiet_s(status) <= 0:
+                return StopReason.COMMITTED if self._has_offsets(status) else StopReason.QUIET
             # The quiet time is the runner's, and does not count against the service.
             return StopReason.STALLED if status.stuck_s - status.idle_s > timeout else None
 

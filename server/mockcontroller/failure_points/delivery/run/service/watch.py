@@ -67,7 +67,7 @@ class ServiceWatch:
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._keep_time)
             while not self._process.is_terminating:
-                await trio.sleep(_STATUS_INTERVAL_S)
+                await trio.sleep(self._choose_interval_s())
                 await self._check()
             nursery.cancel_scope.cancel()
 
@@ -96,6 +96,14 @@ class ServiceWatch:
     @property
     def _sources(self) -> set[str]:
         return {_CONNECTION, _READS, _LINES, _HTTP, _CALLS, _FAULT, _PARTS, *self._written_topics}
+
+    def _choose_interval_s(self) -> float:
+        """Return the time until the next check, so that one falls on the end of the quiet time."""
+        if not self._history:
+            return _STATUS_INTERVAL_S
+        _, status = self._history[-1]
+        remaining_s = self._pace.compute_remaining_quiet_s(status)
+        return remaining_s if 0 < remaining_s < _STATUS_INTERVAL_S else _STATUS_INTERVAL_S
 
     async def _keep_time(self) -> None:
         while True:
