@@ -17,7 +17,7 @@ from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef, Importance
 from kafkaproto.config.limits import SWEPT_PARTS, build_validator, get_limits, parse_limits
 from kafkaproto.config.release_history import HISTORY_FILE, load_facts  # noqa: F401 - a released name
 from kafkaproto.config.validators import Validator
-from kafkaproto.config.values import ConfigType
+from kafkaproto.config.values import STRICT_LISTS, ConfigType
 from kafkaproto.protocol.releases import RELEASES, is_since
 from kafkaproto.schema.config_facts import config_facts
 
@@ -147,8 +147,7 @@ def _choose_validator(part: str, name: str, release: str, facts: _Facts) -> Vali
     """Return a config's validator: a hand-written one if there is one, or else one that is built from its limits."""
     config_type = ConfigType(facts["type"])
     description = facts["valid"]
-    # Lists could repeat an entry until KIP-1161.
-    allows_duplicates = not is_since(release, "4.2")
+    allows_duplicates = not is_since(release, STRICT_LISTS)
 
     # The table's validator for the client metrics config ``match`` has the rule of the newest release.
     if name == "match" and allows_duplicates:

@@ -15,6 +15,9 @@ from typing import TypeAlias
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.secrets import HIDDEN
 
+STRICT_LISTS = "4.2"
+"""The first release that checks a list for empty and repeated entries while it parses the configs (KIP-1161)."""
+
 
 class ConfigError(KafkaProtoError, ValueError):
     """An invalid config. ``config`` is its name, and ``rule`` says what was expected.

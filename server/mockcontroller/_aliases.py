@@ -249,6 +249,7 @@ NAMES = {
         "Refusal": "mockcontroller.exchange.api_error:Rejection",
         "cleared_elr": "build_clear_elr_records",
         "forbidden": "check_permission",
+        "INTERVAL": "mockcontroller.decisions.configs.value_checks:INTERVAL",
         "RefusedError": "mockcontroller.exchange.api_error:ApiError",
     },
     "mockcontroller.decisions.configs.loggers": {"loggers": "list_loggers", "described_loggers": "describe_loggers"},

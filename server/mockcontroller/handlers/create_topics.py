@@ -39,7 +39,8 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.configs.changes import build_clear_elr_records, check_values
+from mockcontroller.decisions.configs.changes import build_clear_elr_records
+from mockcontroller.decisions.configs.value_checks import check_values
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Rejection
