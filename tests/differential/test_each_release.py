@@ -107,6 +107,7 @@ def _compare_steps(pair, steps, release):
     for step in steps:
         request = step.message(pair.real.view)
         if is_skipped(request, release):
+            pair.tally.excluded["not comparable on this release"] += 1
             continue
         max_version = apis[request.schema().api_key].max
         pair.compare(replace(step, version=min(step.version, max_version)))
