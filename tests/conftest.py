@@ -60,6 +60,17 @@ def _freeze_long_lived_objects():
     gc.freeze()
 
 
+@pytest.fixture(autouse=True, scope="module")
+def _hold_killed_ports():
+    """Keep a killed node's ports from the mocks of parallel tests, which would get the retries of this test's clients.
+
+    That is not the default of a mock, since a user's program may bind such a port without SO_REUSEADDR.
+    """
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr("mockcontroller.node.plan.Plan.holds_killed_ports", True)
+        yield
+
+
 @pytest.fixture(autouse=True)
 def _restore_logging() -> Iterator[None]:
     """Undo the logging configuration of commands that a test runs in this process."""

@@ -11,6 +11,11 @@ from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unre
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can hold a port that refuses connections")
 
 
+@pytest.fixture(scope="module")
+def _hold_killed_ports():
+    """Replace the fixture of ``conftest.py``, with which these tests could not fail."""
+
+
 async def kill_follower(cluster):
     await cluster.kill(3002)
 
