@@ -5,8 +5,9 @@ import random
 from collections import Counter
 
 from kafkaupgrade.inspection.client_evidence import log_blocks
+from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
 from tests.unit.kafkaupgrade.inspection.client_evidence.layouts import LAYOUTS, SPLITTERS, dump, indent, split
-from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_error, build_message, read
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_error, build_line, build_message, read
 
 from .random_messages import ROUNDS
 
@@ -101,3 +102,25 @@ def test_each_rejected_client_is_named_or_the_report_is_incomplete(tmp_path, mon
         f"{FILES} files; of the damaged ones, {outcomes[True, True]} are complete and {outcomes[True, False]} are not"
     )
     assert min(outcomes[True, True], outcomes[True, False]) > FILES / 10
+
+
+def draw_line(rng):
+    """Return some whole records, a record that is cut at either end, or another logger's line."""
+    line = build_line(api=rng.choice([ACCEPTED[0], REJECTED[0]]), response="x" * rng.choice([0, 0, 9_000]))
+    cut = rng.choice([line.index('"connection"'), rng.randrange(2 * MIN_PART, len(line) - MIN_PART)])
+    return rng.choice([line, line * 3, line[:cut] + "\n", line[cut:], "Another logger's line\n"])
+
+
+def test_quick_search_does_not_change_whether_a_log_is_complete(tmp_path, monkeypatch, seed):
+    outcomes = Counter()
+    for number in range(FILES):
+        rng = random.Random(f"{seed} {number}")
+        text = build_line(api=ACCEPTED[0]) + "".join(draw_line(rng) for _ in range(6))
+        monkeypatch.setattr(log_blocks, "BLOCK_BYTES", rng.choice([700, 3_000, 2**20]))
+        with monkeypatch.context() as patch:
+            patch.setattr(QuickSearch, "reduce", lambda _, block: block)
+            is_complete = read(tmp_path, text).is_complete
+
+        assert read(tmp_path, text).is_complete == is_complete, (number, text)
+        outcomes[is_complete] += 1
+    assert min(outcomes[True], outcomes[False]) > FILES / 10

@@ -25,6 +25,9 @@ from kafkaupgrade.inspection.client_evidence.log_records import (
 from kafkaupgrade.inspection.client_evidence.server_lines import EXCEPTION
 from kafkaupgrade.inspection.client_evidence.sightings import NAME_FIELDS
 
+REMOVAL_MARK = b"\0\n"
+"""Replaces removed lines. Without it, a cut record and the end of a much later one could pass for one record."""
+
 MAX_HELD_BYTES = 16 * 2**20
 _OBJECT_BYTES = 300
 """A generous estimate of what Python needs to hold a line or a name, beyond its text."""
@@ -110,7 +113,7 @@ class QuickSearch:
         if not openings:
             return lines
         opening = slice(syntax.opening_size)
-        kept_lines = []
+        kept_lines: list[bytes] = []
         heads, id_ends, tails = [], [], []
         for line in lines:
             # Each search comes from the far end, so no further record can lie between the head and the tail.
@@ -120,6 +123,8 @@ class QuickSearch:
                 heads.append(head)
                 id_ends.append(messages[_ID_END])
                 tails.append(tail)
+                if not kept_lines or kept_lines[-1] is not REMOVAL_MARK:
+                    kept_lines.append(REMOVAL_MARK)
             else:
                 kept_lines.append(line)
 
@@ -132,10 +137,10 @@ class QuickSearch:
 
     def _drop_repeated(self, syntax: _Syntax, lines: list[bytes]) -> bytes:
         """Drop the lines that repeat a series, unless one has parts of two records."""
-        kept_lines = [line for line in lines if not self._hold_back(syntax, line)]
+        kept_lines = [REMOVAL_MARK if self._hold_back(syntax, line) else line for line in lines]
         text, rest = b"".join(lines), b"".join(kept_lines)
         counts = {text.count(mark) - rest.count(mark) for mark in (RECORD_HEADER, RECORD_END)}
-        if counts == {len(lines) - len(kept_lines)}:
+        if counts == {kept_lines.count(REMOVAL_MARK) - lines.count(REMOVAL_MARK)}:
             return rest
         for series in self._series.values():
             series.names.clear()

@@ -20,7 +20,7 @@ from kafkaupgrade.inspection.client_evidence.log_records import (
     parse_record,
     parse_time,
 )
-from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
+from kafkaupgrade.inspection.client_evidence.quick_search import REMOVAL_MARK, QuickSearch
 from kafkaupgrade.inspection.client_evidence.record_fragments import (
     LAST_FIELDS,
     has_fragment,
@@ -53,6 +53,12 @@ def _cut_record(text: bytes, start: int) -> tuple[bytes, bytes]:
     return text[start : find_next_start(text, start)], text[find_layout_start(text, start) : start]
 
 
+def _split_at_removal(text: bytes) -> tuple[bytes, bytes]:
+    """Return the text before the first record that the quick search has removed, and the rest."""
+    before, mark, after = text.partition(REMOVAL_MARK)
+    return before, mark + after
+
+
 class _LogReader:
     """The state of one file, between its blocks."""
 
@@ -75,15 +81,11 @@ class _LogReader:
 
     def read_block(self, block: bytes) -> None:
         """Judge the records of a block, and read the text between them."""
-        first_start = block.find(RECORD_START)
-        if first_start >= 0 and not has_fragment(block[:first_start], awaited_fields=frozenset()):
-            # An open record was cut off. The parser would not see that, if the quick search removes the next ones.
-            self._awaited_fields = frozenset()
         self._parse(_BROKEN_START.sub(RECORD_START, self._search.reduce(block)))
         last_start = find_previous_start(block, len(block))
         if last_start >= 0:
             # The quick search may remove the records that give the period.
-            for start in (first_start, last_start):
+            for start in (block.find(RECORD_START), last_start):
                 self._extend_period(find_time(*_cut_record(block, start)))
         else:
             self._is_text &= not any(byte in block for byte in _BINARY_BYTES)
@@ -120,24 +122,37 @@ class _LogReader:
             return
         start = find_next_start(text, -1)
         # A record that is longer than a block goes on here.
-        self._is_readable &= not has_fragment(text[:start], self._awaited_fields)
-        other_parts = [self._take_other_text(text[:start])]
+        continuation, rest = _split_at_removal(text[:start])
+        self._is_readable &= not has_fragment(continuation, self._awaited_fields)
+        other_parts = [self._take_other_text(continuation), self._take_text_after_removal(rest)]
         while start < len(text):
             limit = self._judge_record(text, start)
-            record = text[start:limit]
+            record, rest = _split_at_removal(text[start:limit])
             self._is_readable &= not is_mixed(record)
             self._is_record_open = True
             self._awaited_fields = LAST_FIELDS
-            other_parts.append(self._take_other_text(record))
+            other_parts += [self._take_other_text(record), self._take_text_after_removal(rest)]
             start = limit
         self._server_lines.read(b"".join(other_parts))
+
+    def _take_text_after_removal(self, text: bytes) -> bytes:
+        """Return it without the marks. It follows a whole record, so it cannot continue an earlier one."""
+        if not text:
+            return text
+        self._close_record()
+        text = text.replace(REMOVAL_MARK, b"")
+        self._is_readable &= not has_fragment(text, self._awaited_fields)
+        return self._take_other_text(text)
+
+    def _close_record(self) -> None:
+        self._is_record_open = False
+        self._awaited_fields = frozenset()
 
     def _take_other_text(self, text: bytes) -> bytes:
         """Return the part that may be outside a record, and note whether it is from the server log."""
         other_text = text
         if self._is_record_open and (end := find_end(text)) is not None:
-            self._is_record_open = False
-            self._awaited_fields = frozenset()
+            self._close_record()
             # Other lines may lie between the parts of a split record.
             first_break = text.find(b"\n", 0, end)
             other_text = text[end if first_break < 0 else first_break :]
