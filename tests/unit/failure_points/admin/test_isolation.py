@@ -5,7 +5,7 @@ import sys
 
 import pytest
 
-from mockcontroller import aevery_fault
+from mockcontroller import aevery_fault, arunning_cluster
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister_first
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="only Linux can hold a port that refuses connections")
@@ -38,3 +38,12 @@ async def test_port_of_a_killed_node_refuses_connections_and_stays_taken(is_kill
     report = await aevery_fault(client, setup=setup, register=STALE_CONTROLLERS, faults="drop=before@ApiVersions#1")
 
     assert [result.shown for result in report.results] == ["ok"]
+
+
+async def test_ordinary_mock_frees_the_port_of_a_killed_node():
+    async with arunning_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
+        address = cluster.cluster.listeners[3002][0].listen
+        await kill_follower(cluster)
+        with socket.socket() as other:
+            other.bind(address)
+            assert other.getsockname() == address
