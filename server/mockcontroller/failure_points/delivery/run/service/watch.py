@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 _POLL_S = 0.05
 _STATUS_INTERVAL_S = 0.25
+_STARTING_INTERVAL_S = 2.0
+"""A check sends several requests to the brokers, which takes processor time from a service that is starting."""
 _LINES_INTERVAL_S = 1.0
 _TRACING_DELAY_S = 2.0
 """Tracing takes time, so it begins only this long after the last advance in the input."""
@@ -68,7 +70,8 @@ class ServiceWatch:
             nursery.start_soon(self._keep_time)
             while not self._process.is_terminating:
                 await trio.sleep(self._choose_interval_s())
-                await self._check()
+                if self._is_check_due():
+                    await self._check()
             nursery.cancel_scope.cancel()
 
     def finish(self) -> ServiceStop | None:
@@ -96,6 +99,15 @@ class ServiceWatch:
     @property
     def _sources(self) -> set[str]:
         return {_CONNECTION, _READS, _LINES, _HTTP, _CALLS, _FAULT, _PARTS, *self._written_topics}
+
+    def _is_check_due(self) -> bool:
+        """Check rarely while the service has input but has sent no Fetch, since that could only find a stall."""
+        # The pace learns its times from the checks of the runs without faults.
+        if self._is_baseline or self._activity.poll_count or not self._history:
+            return True
+        check_time, status = self._history[-1]
+        has_unfetched = any(not backlog.is_fetched for backlog in status.backlog.values())
+        return not has_unfetched or trio.current_time() - check_time >= _STARTING_INTERVAL_S
 
     def _choose_interval_s(self) -> float:
         """Return the time until the next check, so that one falls on the end of the quiet time."""
