@@ -6,16 +6,21 @@ import json
 import os
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import ParamSpec
+from typing import ParamSpec, TypedDict
 
 from scripts.long_forms.checkout import Checkout
 from scripts.long_forms.form import list_pages
 from scripts.long_forms.table import FORMS
 
 RESULTS_VARIABLE = "LONG_FORM_PARTS"
-"""The runner sets it to a JSON file, which has the problems of each finished part, by its code and name."""
+"""The runner sets it to a JSON file, which has the result of each part, by its code and name."""
 
 _Parameters = ParamSpec("_Parameters")
+
+
+class _Result(TypedDict):
+    problems: list[str]
+    is_finished: bool
 
 
 def run_part(
@@ -23,24 +28,32 @@ def run_part(
 ) -> list[str]:
     """Return the problems that ``check`` finds, or has found before the interruption.
 
-    A failed part is kept too, since a second attempt could hide a defect that shows only now and then.
+    Each problem is stored when it is yielded, since a second attempt could hide an intermittent defect.
     Outside ``make long`` each part runs, because only the runner knows whether a run resumes another.
     """
     if RESULTS_VARIABLE not in os.environ:
         return list(check(*args, **kwargs))
     path = Path(os.environ[RESULTS_VARIABLE])
-    problems: dict[str, list[str]] = json.loads(path.read_bytes()) if path.exists() else {}
+    results: dict[str, _Result] = json.loads(path.read_bytes()) if path.exists() else {}
     # An interrupted runner cannot know whether the code was changed and restored.
     checkout = Checkout(Path.cwd(), generated_pages=list_pages(FORMS))
     code_hash = checkout.hash_code()
-    key = f"{code_hash} {name}"
-    if key in problems:
-        print(f"{name}: {'failed' if problems[key] else 'passed'} before the interruption", flush=True)
-        return problems[key]
+    result = results.setdefault(f"{code_hash} {name}", _Result(problems=[], is_finished=False))
+    problems = result["problems"]
+    if result["is_finished"]:
+        print(f"{name}: {'failed' if problems else 'passed'} before the interruption", flush=True)
+        return problems
 
-    problems[key] = list(check(*args, **kwargs))
-    if checkout.hash_code() == code_hash:
-        draft = path.with_suffix(".new")
-        draft.write_text(json.dumps(problems), "utf-8")
-        draft.replace(path)
-    return problems[key]
+    def store() -> None:
+        if checkout.hash_code() == code_hash:
+            draft = path.with_suffix(".new")
+            draft.write_text(json.dumps(results), "utf-8")
+            draft.replace(path)
+
+    for problem in check(*args, **kwargs):
+        if problem not in problems:
+            problems.append(problem)
+            store()
+    result["is_finished"] = True
+    store()
+    return problems

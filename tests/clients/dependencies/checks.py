@@ -13,8 +13,8 @@ from tests.clients.services.installation import Installation
 from tests.clients.services.runs import Run, delete_runs, list_surprises, run_once, store_run
 
 
-def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> list[str]:
-    """Print and store the result of each run, and return what was not expected."""
+def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> Iterator[str]:
+    """Print and store the result of each run, and yield what was not expected."""
     with prepare_service(scenario) as service:
         installation = Installation(service, directory)
         delete_runs(installation)
@@ -22,7 +22,7 @@ def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> li
             surprises = _check_lossy_service(installation)
         else:
             surprises = _check_correct_service(installation, scenario.call_faults, repeat_count)
-        return [f"{service.name}: {line}" for line in surprises]
+        yield from (f"{service.name}: {line}" for line in surprises)
 
 
 @contextmanager

@@ -1,5 +1,7 @@
 """Tests that a form with parts resumes at the interrupted one."""
 
+import pytest
+
 from scripts.long_forms.form import list_pages
 from scripts.long_forms.parts import RESULTS_VARIABLE, run_part
 from scripts.long_forms.table import FORMS
@@ -30,6 +32,20 @@ def test_part_that_failed_before_the_interruption_still_fails_the_form(project):
 
     assert len(project.list_seeds("failing")) == 1
     assert "a wrong verdict" in output
+
+
+def test_interrupted_part_keeps_the_problems_that_it_had_found(project, monkeypatch):
+    def fail_and_interrupt():
+        yield "intermittent"
+        yield "constant"
+        raise KeyboardInterrupt
+
+    monkeypatch.chdir(project.root)
+    monkeypatch.setenv(RESULTS_VARIABLE, "build/parts")
+    with pytest.raises(KeyboardInterrupt):
+        run_part("first", fail_and_interrupt)
+
+    assert run_part("first", iter, ["constant", "later"]) == ["intermittent", "constant", "later"]
 
 
 def test_changed_code_repeats_each_part(project):
