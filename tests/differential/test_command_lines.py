@@ -44,10 +44,9 @@ def classify(outcome):
     return "read"
 
 
-def is_upgrade_to_level_0(line):
+def rejects_upgrade_to_level_0(outcome):
     """Only Kafka's tool rejects that without a request, as docs/reference/tools.md says."""
-    is_upgrade = line[0] == "kafka-features" and ("upgrade" in line or "up" in line)
-    return is_upgrade and any(word.endswith("=0") for word in line)
+    return outcome.exit_code != 0 and "maxVersionLevel:0" in outcome.stderr
 
 
 def list_command_lines():
@@ -56,7 +55,7 @@ def list_command_lines():
     format_command = ("kafka-storage", "format", "-c", "{dir}/node", "-t", DIRECTORY_ID, "-s")
     lines += [[*format_command, "-S", f"SCRAM-SHA-256=[{fields}]"] for fields in CREDENTIALS]
     lines += draw_command_lines(random.Random(SEED), RANDOM_LINE_COUNT)
-    return [line for line in lines if not is_upgrade_to_level_0(line)]
+    return lines
 
 
 @pytest.mark.timeout(TIMEOUT_S)
@@ -67,11 +66,13 @@ def test_command_lines_have_the_same_outcome_as_with_kafkas_tools(kafka_tools):
     with running_sides(kafka_tools) as (java, python):
         for line in lines:
             expected = java.run_line(line)
+            if rejects_upgrade_to_level_0(expected):
+                continue
             actual = python.run_line(line)
             counts[classify(expected)] += 1
             if actual != expected:
                 differences.append(f"{shlex.join(line)}\n  Kafka: {expected}\n  ours: {actual}")
 
-    print(f"\nseed {SEED}: {len(lines)} lines, {dict(counts)}")
+    print(f"\nseed {SEED}: {counts.total()} of {len(lines)} lines compared, {dict(counts)}")
     assert not differences, "\n".join(differences)
     assert counts.keys() == {"rejected", "changed", "read"}, "the lines must cover every kind of outcome"
