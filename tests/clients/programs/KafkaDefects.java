@@ -1,3 +1,4 @@
+import com.fasterxml.jackson.databind.ObjectMapper;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
@@ -61,6 +62,10 @@ public class KafkaDefects {
         cases.put("null-append", KafkaDefects::appendNull);
         cases.put("signed-broker-id", KafkaDefects::enableElrAfterSignedId);
         cases.put("duplicate-resource", KafkaDefects::alterResourceTwice);
+        cases.put("duplicate-unknown-resource", KafkaDefects::alterUnknownResourceTwice);
+        cases.put("early-fetch", KafkaDefects::fetchBeforeAuthorizerIsReady);
+        cases.put("json-nan", KafkaDefects::readNanFromJson);
+        cases.put("json-byte", KafkaDefects::readUnsignedByteFromJson);
         cases.put("scram-replacement", KafkaDefects::replaceLastCredential);
         cases.put("padded-group-config", KafkaDefects::padGroupConfig);
         cases.put("partial-feature-update", KafkaDefects::updateFeaturesPartly);
@@ -232,6 +237,43 @@ public class KafkaDefects {
         request.resources().addAll(List.of(resource, resource.duplicate()));
         Node node = Node.startCombined();
         return node.describeResponse(node.brokerPort, 2, request);
+    }
+
+    private static String alterUnknownResourceTwice() throws Exception {
+        var resource = new AlterConfigsRequestData.AlterConfigsResource().setResourceType((byte) 99).setResourceName(TOPIC);
+        var request = new AlterConfigsRequestData();
+        request.resources().addAll(List.of(resource, resource.duplicate()));
+        Node node = Node.startController();
+        return node.describeResponse(node.controllerPort, 2, request);
+    }
+
+    private static String fetchBeforeAuthorizerIsReady() throws Exception {
+        Node node = new Node(1);
+        node.settings.add("authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer");
+        node.settings.add("allow.everyone.if.no.acl.found=true");
+        // Without the second voter, the node never loads its metadata.
+        node.formatWithVoters(List.of(node, new Node(2)));
+        node.launch();
+        var topic = new FetchRequestData.FetchTopic()
+            .setTopicId(Uuid.METADATA_TOPIC_ID).setPartitions(List.of(new FetchRequestData.FetchPartition()));
+        var request = new FetchRequestData().setTopics(List.of(topic));
+        return Node.findError(retry(() -> node.send(node.controllerPort, 13, request))).name();
+    }
+
+    private static String readNanFromJson() throws IOException {
+        var operation = new AlterClientQuotasRequestData.OpData().setValue(Double.NaN);
+        String text = AlterClientQuotasRequestDataJsonConverter.OpDataJsonConverter.write(operation, (short) 1).toString();
+        var json = new ObjectMapper().readTree(text);
+        try {
+            return "reads " + AlterClientQuotasRequestDataJsonConverter.OpDataJsonConverter.read(json, (short) 1).value();
+        } catch (NumberFormatException error) {
+            return "rejects " + json.get("value");
+        }
+    }
+
+    private static String readUnsignedByteFromJson() throws IOException {
+        var json = new ObjectMapper().readTree("{\"electionType\": 130, \"topicPartitions\": null, \"timeoutMs\": 1}");
+        return "130 becomes " + ElectLeadersRequestDataJsonConverter.read(json, (short) 2).electionType();
     }
 
     private static String replaceLastCredential() throws Exception {

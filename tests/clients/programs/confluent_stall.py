@@ -22,9 +22,9 @@ has_rejected = threading.Event()
 
 def reject_first_offset_fetch(request: bytes, response: bytes) -> bytes:
     api_key, version, correlation_id = struct.unpack_from(">hhi", request, offset=4)
-    if api_key != OFFSET_FETCH_API_KEY or has_rejected.is_set():
+    has_group_list = version >= 8
+    if api_key != OFFSET_FETCH_API_KEY or not has_group_list or has_rejected.is_set():
         return response
-    assert version >= 8, "earlier versions have no list of groups"
     has_rejected.set()
     no_tags, no_topics, one_group, throttle_time = b"\0", b"\1", b"\2", bytes(4)
     group_id = bytes([len(NAME) + 1]) + NAME.encode()
@@ -65,7 +65,8 @@ def main() -> None:
     consumer = Consumer({"bootstrap.servers": servers, "group.id": NAME, "auto.offset.reset": "earliest", **settings})
     consumer.subscribe([NAME])
     outcome = poll_record(consumer, options.timeout)
-    assert has_rejected.is_set()
+    if not has_rejected.is_set():
+        raise SystemExit("no error was injected, since the consumer has sent no OffsetFetch of version 8 or later")
     print(outcome)
     consumer.close()
 

@@ -1,4 +1,4 @@
-// Releases with known defects, for `go build -modfile`. Only the programs of client_defects.py need to build with them.
+// Releases with known defects, for `go build -modfile`. Only sessionless-fetch and the programs of client_defects.py need to build with them.
 module example.com/clients
 
 go 1.26.8
