@@ -12,6 +12,7 @@ import re
 import pytest
 
 from kafkaproto.tools.kafka.kafka_configs import main
+from mockcontroller.real_kafka.process import wait_until
 from tests.releases import NEWEST
 from tests.unit.tools.in_process import run
 
@@ -36,11 +37,16 @@ class ConfigTools:
     def run_kafkas(self, *arguments):
         return self._kafka_tools.configs(*self._connection, *arguments)
 
-    def alter(self, *arguments):
-        """Change configs with our tool, which must succeed."""
-        result = self.run_ours("--alter", *arguments)
+    def alter(self, entity, *changes):
+        """Change configs with our tool, and wait until the node shows that. It applies them only after the response."""
+        before = self.describe_all(entity)
+        result = self.run_ours("--alter", *entity, *changes)
         assert result.code == 0, result.err
+        wait_until(lambda: self.describe_all(entity) != before, "the node applies the change")
         return result
+
+    def describe_all(self, entity):
+        return self.run_ours("--describe", *entity, "--all").out
 
     def compare_descriptions(self, *arguments):
         """Check that `--describe` succeeds with the same output in both tools, and return that output."""
@@ -92,8 +98,9 @@ def topic(kafka_tools, real_cluster):
 
 
 def test_altered_topic_configs_match_kafkas_tool(broker, topic):
+    wait_until(lambda: "retention.ms=5000" in broker.describe_all(topic), "the broker knows the topic")
     additions = "cleanup.policy=[compact,delete],segment.bytes=2000000"
-    result = broker.alter(*topic, "--add-config", additions, "--delete-config", "retention.ms")
+    result = broker.alter(topic, "--add-config", additions, "--delete-config", "retention.ms")
     assert result.out == f"Completed updating config for topic {TOPIC}.\n"
     assert result.err == ""
 
@@ -112,13 +119,13 @@ def test_invalid_topic_config_fails_in_both_tools(broker, topic, change):
 def test_group_configs_match_kafkas_tool(broker):
     group = select_entity("groups", GROUP)
     change = "share.isolation.level=read_committed"
-    broker.alter(*group, "--add-config", change)
+    broker.alter(group, "--add-config", change)
     assert broker.run_kafkas("--alter", *group, "--add-config", change).returncode == 0
 
     assert f"DYNAMIC_GROUP_CONFIG:{change}, DEFAULT_CONFIG:" in broker.compare_descriptions("--group", GROUP)
     assert GROUP in broker.compare_descriptions("--entity-type", "groups")
 
-    broker.alter(*group, "--delete-config", "share.isolation.level")
+    broker.alter(group, "--delete-config", "share.isolation.level")
 
 
 def test_group_config_below_its_minimum_is_reported_in_one_line(broker):
@@ -129,13 +136,13 @@ def test_group_config_below_its_minimum_is_reported_in_one_line(broker):
 def test_client_metrics_configs_match_kafkas_tool(broker):
     name = "configs-of-a-subscription"
     subscription = select_entity("client-metrics", name)
-    broker.alter(*subscription, "--add-config", "metrics=[a,b],interval.ms=1000,match=[client_id=x.*]")
+    broker.alter(subscription, "--add-config", "metrics=[a,b],interval.ms=1000,match=[client_id=x.*]")
 
     line = "  match=client_id=x.* sensitive=false synonyms={DYNAMIC_CLIENT_METRICS_CONFIG:match=client_id=x.*}"
     assert line in broker.compare_descriptions("--client-metrics", name, "--all")
     assert name in broker.compare_descriptions("--entity-type", "client-metrics")
 
-    broker.alter(*subscription, "--delete-config", "metrics,interval.ms,match")
+    broker.alter(subscription, "--delete-config", "metrics,interval.ms,match")
 
 
 @pytest.mark.parametrize("option", ["--topic", "--group", "--client-metrics"])
@@ -148,12 +155,12 @@ def test_logger_levels_match_kafkas_tool(node):
     before = node.compare_descriptions(*loggers)
     (original_level,) = re.findall(r"^  root=(\S+)", before, re.MULTILINE)
 
-    result = node.alter(*loggers, "--add-config", "root=FATAL")
+    result = node.alter(loggers, "--add-config", "root=FATAL")
     assert result.out == f"Completed updating config for broker-logger {node.node_id}.\n"
     assert result.err == ""
     assert "  root=FATAL sensitive=false synonyms={}" in node.compare_descriptions("--broker-logger", node.node_id)
 
-    node.alter(*loggers, "--add-config", f"root={original_level}")
+    node.alter(loggers, "--add-config", f"root={original_level}")
     assert node.compare_descriptions(*loggers) == before
 
 
@@ -169,14 +176,14 @@ def test_loggers_of_an_unknown_node_are_reported_as_by_kafkas_tool(node):
 def test_broker_and_default_configs_match_kafkas_tool(broker):
     this_broker = select_entity("brokers", broker.node_id)
     defaults = ("--entity-type", "brokers", "--entity-default")
-    broker.alter(*this_broker, "--add-config", "log.cleaner.threads=2")
-    broker.alter(*defaults, "--add-config", "background.threads=11")
+    broker.alter(this_broker, "--add-config", "log.cleaner.threads=2")
+    broker.alter(defaults, "--add-config", "background.threads=11")
 
     assert "DYNAMIC_BROKER_CONFIG:log.cleaner.threads=2" in broker.compare_descriptions(*this_broker)
     assert "background.threads=11" in broker.compare_descriptions("--broker-defaults")
 
-    broker.alter(*this_broker, "--delete-config", "log.cleaner.threads")
-    broker.alter(*defaults, "--delete-config", "background.threads")
+    broker.alter(this_broker, "--delete-config", "log.cleaner.threads")
+    broker.alter(defaults, "--delete-config", "background.threads")
 
 
 @pytest.mark.parametrize(
@@ -186,10 +193,10 @@ def test_broker_and_default_configs_match_kafkas_tool(broker):
 def test_describing_at_a_controller_needs_an_entity_name_and_the_all_option(controller, entity_type, config, value):
     """Controllers accept changes, but only brokers can list groups and subscriptions."""
     entity = select_entity(entity_type, "configs-at-a-controller")
-    controller.alter(*entity, "--add-config", f"{config}={value}")
+    controller.alter(entity, "--add-config", f"{config}={value}")
 
     assert f"{config}={value}" in controller.compare_descriptions(*entity, "--all")
     controller.assert_both_fail("--describe", *entity)
     controller.assert_both_fail("--describe", "--entity-type", entity_type)
 
-    controller.alter(*entity, "--delete-config", config)
+    controller.alter(entity, "--delete-config", config)
