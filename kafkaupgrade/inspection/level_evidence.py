@@ -8,6 +8,7 @@ Without that, each new plan would restart those nodes again. There are two kinds
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 
 import trio
@@ -75,6 +76,20 @@ def add_proven_levels(facts: ClusterFacts) -> ClusterFacts:
         if controller.caught_up is True
     ]
     brokers = [replace(broker, proven_level=broker_level) for broker in facts.brokers.values() if _keeps_up(broker)]
+    return facts.with_controllers(*controllers).with_brokers(*brokers)
+
+
+def disregard_dry_run(facts: ClusterFacts, node_ids: Collection[int]) -> ClusterFacts:
+    """Return the facts in which these nodes have proven no more than the finalized level."""
+    if isinstance(facts.levels, Unknown):
+        return facts
+    level = facts.levels[METADATA_VERSION]
+
+    def is_affected(role: Controller | Broker) -> bool:
+        return role.node_id in node_ids and role.proven_level > level
+
+    controllers = [replace(role, proven_level=level) for role in facts.controllers.values() if is_affected(role)]
+    brokers = [replace(role, proven_level=level) for role in facts.brokers.values() if is_affected(role)]
     return facts.with_controllers(*controllers).with_brokers(*brokers)
 
 

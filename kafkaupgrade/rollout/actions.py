@@ -100,6 +100,11 @@ def name_restart_permit(node_id: int) -> str:
     return f"restart:{node_id}"
 
 
+def name_install_permit(node_id: int, release: str) -> str:
+    """Return the permit to restart a node with the binaries of a release."""
+    return f"install:{node_id}:{release}"
+
+
 def list_actions(plan: Assessment, used_permits: AbstractSet[str]) -> list[Action]:
     """Return the actions that remain, in order."""
     situation = plan.situation
@@ -139,7 +144,7 @@ def _split_restarts(
 
 def _name_changes(member: Member, restart: Restart, used_permits: AbstractSet[str]) -> set[str]:
     """Return the permits for a restart's changes. What the node shows overrides the record of what was done."""
-    installation = set() if restart.release is None else {f"install:{member.node_id}:{restart.release}"}
+    installation = set() if restart.release is None else {name_install_permit(member.node_id, restart.release)}
     if isinstance(member.release, Unknown):
         installation -= used_permits
     edits = {f"edit:{member.node_id}:{name}" for name in restart.properties}

@@ -20,10 +20,11 @@ from kafkaupgrade.facts.processes import identify_process
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection import waiting
+from kafkaupgrade.inspection.level_evidence import disregard_dry_run
 from kafkaupgrade.inspection.partial_client import is_worth_waiting
 from kafkaupgrade.planning.plan_gates import list_awaiting_repair
 from kafkaupgrade.planning.steps import Step
-from kafkaupgrade.rollout.actions import Action, Hold, list_actions
+from kafkaupgrade.rollout.actions import Action, Hold, list_actions, name_install_permit
 from kafkaupgrade.rollout.approval.approvals import iter_deviations, iter_obstacles, list_additions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
@@ -114,6 +115,8 @@ async def try_observation(context: RunContext) -> Observation | list[str]:
             raise
         return [str(error)]
     goal = replace(context.goal, gone=context.approval.tolerances.gone, largest_batches=context.largest_batches)
+    # A dry run may skip a node, so it does not replace a restart that the operator has approved.
+    facts = disregard_dry_run(facts, _find_nodes_awaiting_release(context, facts))
     plan, actions = observation = plan_remainder(facts, goal, context.state)
     additions = list_additions(plan, actions, context.approval)
     others = [action for action in actions if action not in additions]
@@ -122,6 +125,16 @@ async def try_observation(context: RunContext) -> Observation | list[str]:
         return list(dict.fromkeys(reasons))
     _record_manual_changes(context, plan.situation)
     return Observation(plan, [_plan_review(additions)]) if additions else observation
+
+
+def _find_nodes_awaiting_release(context: RunContext, facts: ClusterFacts) -> set[int]:
+    """Return the nodes whose approved restart with the target's release is still to be done."""
+    release = context.goal.release
+    if release is None:
+        return set()
+    open_permits = context.approval.permits - context.state.used_permits
+    node_ids = {*facts.controllers, *facts.brokers}
+    return {node_id for node_id in node_ids if name_install_permit(node_id, release) in open_permits}
 
 
 def _plan_review(additions: Sequence[Action]) -> Action:

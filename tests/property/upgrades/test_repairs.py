@@ -49,3 +49,22 @@ def test_removed_node_may_still_be_declared_gone_after_a_new_approval():
             assert (await rollout.advance()).kind == "completed"
 
     run_virtually(verify)
+
+
+def test_approved_restarts_of_unreachable_controllers_go_on_once_the_dry_run_passes():
+    async def verify():
+        controllers = [NodeSpec(node_id, "4.1" if node_id == 2 else "4.3", "controller") for node_id in (1, 2, 3)]
+        spec = ClusterSpec(
+            nodes=(*controllers, NodeSpec(100, "4.3", "broker")),
+            voters=(1, 2, 3),
+            is_dynamic=True,
+            metadata_version="4.1",
+            target="4.3",
+            through_broker=True,
+            hides_controllers=True,
+        )
+        async with simulate(spec) as cluster, open_rollout(cluster, build_goal(cluster), random.Random(0)) as rollout:
+            assert (await rollout.advance()).kind == "completed"
+            assert rollout.command.launch_counts == {1: 1, 2: 1, 3: 1}
+
+    run_virtually(verify)
