@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
@@ -59,7 +60,10 @@ def _warn_of_writes(account: Account) -> Iterator[str]:
             "ones; if they were none, the producer repeats sequence numbers and loses records"
         )
     for topic in sorted({write.topic for write in account.ledger.writes} - account.ledger.unreadable.keys()):
-        unstored = count_texts(account.list_abandoned(topic)).keys() - count_texts(account.list_entries(topic)).keys()
+        # A retry may have stored a record that the application has then deleted.
+        deleted = [record.entry for record in account.select(RecordState.DELETED) if record.write.topic == topic]
+        stored = count_texts([*account.list_entries(topic), *deleted])
+        unstored = count_texts(account.list_abandoned(topic)).keys() - stored.keys()
         if unstored:
             yield (
                 f"without any fault, topic {topic} lacks {format_count(len(unstored), 'record')} whose write failed or "

@@ -87,3 +87,12 @@ def test_failed_write_of_the_second_run_gets_a_warning_too():
 def test_runs_that_lose_different_inputs_get_a_hint_at_the_last_batch():
     with pytest.raises(BaselineFailedError, match="writes its last batch"):
         check_baseline(build_baseline(build_run("abc", inputs="abcd"), build_run("abd", inputs="abcd")))
+
+
+@pytest.mark.parametrize(("retried", "has_warning"), [("xy", False), ("x", True)])
+def test_failed_write_to_a_deleted_topic_gets_a_warning_only_without_a_retry(retried, has_warning):
+    writes = [build_write("xy", WriteState.UNACKNOWLEDGED, topic="deleted"), build_write(retried, topic="deleted")]
+
+    warnings = list_warnings(build_run("a", writes=writes))
+
+    assert any("whose write failed" in warning for warning in warnings) == has_warning
