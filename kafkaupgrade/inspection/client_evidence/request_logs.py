@@ -6,6 +6,7 @@ from datetime import datetime
 
 from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later
 from kafkaupgrade.inspection.client_evidence.file_sets import Reading
+from kafkaupgrade.inspection.client_evidence.holes import HoleSearch
 from kafkaupgrade.inspection.client_evidence.line_breaks import compile_phrase
 from kafkaupgrade.inspection.client_evidence.log_blocks import (
     find_layout_start,
@@ -33,6 +34,7 @@ from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sighting
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
 _UNREADABLE = "some of its requests are cut off in or before their headers, or have another format"
+_HOLE = "NUL bytes have replaced a part of its text, as after a crash of its host"
 _UNKNOWN_RELEASE = "its requests lack their connections, so it may be from Kafka 4, which logs no rejected request"
 _MAX_STACK_TRACE_BYTES = 2**15
 _BROKEN_START = compile_phrase(RECORD_START)
@@ -53,12 +55,6 @@ def _cut_record(text: bytes, start: int) -> tuple[bytes, bytes]:
     return text[start : find_next_start(text, start)], text[find_layout_start(text, start) : start]
 
 
-def _split_at_removal(text: bytes) -> tuple[bytes, bytes]:
-    """Return the text before the first record that the quick search has removed, and the rest."""
-    before, mark, after = text.partition(REMOVAL_MARK)
-    return before, mark + after
-
-
 class _LogReader:
     """The state of one file, between its blocks."""
 
@@ -67,11 +63,13 @@ class _LogReader:
         self._rejections = rejections
         self._search = QuickSearch(sightings.rejected_versions)
         self._server_lines = ServerLines(self._add_error)
+        self._holes = HoleSearch()
         self._kind: EvidenceKind | None = None
         self._period: Period | None = None
         self._period_of_lines: Period | None = None
         self._is_readable = True
         self._is_text = True
+        self._has_nul_in_block = False
         self._is_record_open = False
         self._awaited_fields = frozenset[bytes]()
         """The last fields that the open record lacks. It stays open if a line break splits the name of its last one."""
@@ -81,6 +79,8 @@ class _LogReader:
 
     def read_block(self, block: bytes) -> None:
         """Judge the records of a block, and read the text between them."""
+        self._has_nul_in_block = b"\0" in block
+        self._holes.read(block)
         self._parse(_BROKEN_START.sub(RECORD_START, self._search.reduce(block)))
         last_start = find_previous_start(block, len(block))
         if last_start >= 0:
@@ -100,6 +100,8 @@ class _LogReader:
         self._judge_held_lines()
         self._server_lines.read(b"", is_last=True)
         gaps = self._server_lines.gaps | (set() if self._is_readable else {_UNREADABLE})
+        if self._holes.has_hole:
+            gaps.add(_HOLE)
         may_omit_rejections = self._kind is EvidenceKind.REQUEST_LOG and not self._shows_release
         if may_omit_rejections and self._sightings.rejected_versions and not self._has_server_lines:
             gaps.add(_UNKNOWN_RELEASE)
@@ -122,18 +124,26 @@ class _LogReader:
             return
         start = find_next_start(text, -1)
         # A record that is longer than a block goes on here.
-        continuation, rest = _split_at_removal(text[:start])
+        continuation, rest = self._split_at_removal(text[:start])
         self._is_readable &= not has_fragment(continuation, self._awaited_fields)
         other_parts = [self._take_other_text(continuation), self._take_text_after_removal(rest)]
         while start < len(text):
             limit = self._judge_record(text, start)
-            record, rest = _split_at_removal(text[start:limit])
+            record, rest = self._split_at_removal(text[start:limit])
             self._is_readable &= not is_mixed(record)
             self._is_record_open = True
             self._awaited_fields = LAST_FIELDS
             other_parts += [self._take_other_text(record), self._take_text_after_removal(rest)]
             start = limit
         self._server_lines.read(b"".join(other_parts))
+
+    def _split_at_removal(self, text: bytes) -> tuple[bytes, bytes]:
+        """Return the text before the first record that the quick search has removed, and the rest."""
+        if self._has_nul_in_block:
+            # The quick search leaves such a block alone, so what looks like its mark is from the file.
+            return text, b""
+        before, mark, after = text.partition(REMOVAL_MARK)
+        return before, mark + after
 
     def _take_text_after_removal(self, text: bytes) -> bytes:
         """Return it without the marks. It follows a whole record, so it cannot continue an earlier one."""

@@ -283,6 +283,27 @@ def test_end_of_a_lost_record_does_not_complete_one_that_was_cut_off_earlier(tmp
         assert not read(tmp_path, text + build_line()[200:] + accepted).is_complete, distance
 
 
+@pytest.mark.parametrize("size", [64, 4_096, 2 * log_blocks.BLOCK_BYTES])
+@pytest.mark.parametrize("later_count", [0, 3])
+def test_log_with_a_hole_is_not_checked(tmp_path, size, later_count):
+    accepted = build_line(api=(0, 9))
+
+    [gap] = read(tmp_path, accepted * 3 + build_line()[:20] + "\0" * size + accepted * later_count).files[0].gaps
+
+    assert "NUL bytes" in gap
+
+
+@pytest.mark.parametrize("size", [4_096, 2 * log_blocks.BLOCK_BYTES])
+def test_nul_bytes_at_the_start_of_a_truncated_log_are_no_hole(tmp_path, size):
+    assert read(tmp_path, "\0" * size + build_line(api=(0, 9)) * 3).is_complete
+
+
+def test_nul_at_a_line_break_does_not_end_a_record(tmp_path):
+    line = build_line(api=(0, 9), response="x" * 9_000).replace('"connection"', '\0\n"connection"')
+
+    assert read(tmp_path, build_line(api=(0, 9)) + line).is_complete
+
+
 def test_a_record_beyond_the_size_limit_raises_no_doubt(tmp_path):
     lines = [build_line(api=(3, 9), response="x" * 2 * log_blocks.MAX_RECORD_BYTES), build_line(api=(0, 9))]
 
