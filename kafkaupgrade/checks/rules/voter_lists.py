@@ -271,7 +271,10 @@ def _warn_of_doubtful_lists(
             if expected and not any(is_same_address(address, other) for other in expected):
                 ids_by_listing.setdefault((voter_id, address), []).append(member.node_id)
 
-    yield from warn_of_unknown(STATIC_VOTERS, unreadable)
+    successors = format_names("voter", sorted(successor_ids))
+    advice = Advice.of(f"make sure that it has {successors}, since a node cannot follow a leader that its list lacks")
+    for warning in warn_of_unknown(STATIC_VOTERS, unreadable):
+        yield replace(warning, advice=advice)
     for (voter_id, address), node_ids in ids_by_listing.items():
         nodes = format_names("node", node_ids)
         text = f"{STATIC_VOTERS} of {nodes} has {address} for voter {voter_id}, unlike the voters."

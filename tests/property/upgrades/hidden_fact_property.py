@@ -8,6 +8,7 @@ from collections.abc import Callable
 from functools import partial
 
 from kafkaupgrade import Assessment, Goal, check_cluster, check_health, check_stop, plan_upgrade, render_text
+from kafkaupgrade.checks.rules.voter_lists import successors_are_listed
 from kafkaupgrade.facts.cluster import ClusterFacts
 from tests.property.upgrades.hiding import HIDDEN, hide_each_fact
 from tests.property.upgrades.reports import Json, build_goal, inspect, to_json
@@ -47,6 +48,24 @@ def _run_check(check: Check, facts: ClusterFacts, *, description: str) -> tuple[
         raise
 
 
+def _is_warned_of_instead(blocked: Assessment, assessment: Assessment) -> bool:
+    """Return whether a stop was blocked only by the voter lists of brokers, of which a warning now names each.
+
+    This is the one limit of the property: ``ok-to-stop`` also serves an operator who reaches only the controllers.
+    """
+    warned_ids = {
+        node_id
+        for warning in assessment.warnings
+        if warning.is_from(successors_are_listed) and HIDDEN.reason in warning.text
+        for node_id in warning.node_ids
+    }
+    is_stop = bool(blocked.situation.stopped_ids)
+    return is_stop and all(
+        finding.is_from(successors_are_listed) and warned_ids.issuperset(finding.node_ids)
+        for finding in blocked.blockers
+    )
+
+
 def _verify_still_blocked(report: Json, *, description: str) -> None:
     """Check a report that was blocked before a fact was hidden."""
     assert report["outcome"] != "passed", f"a blocked report now passes: {description}"
@@ -63,13 +82,15 @@ async def verify_hidden_facts(spec: ClusterSpec, rng: random.Random, counts: Cou
         node_ids = sorted(cluster.processes)
 
     checks = _draw_checks(rng, facts, goal, node_ids)
-    blocked_checks = {name for name, check in checks.items() if check(facts).outcome == "blocked"}
+    assessments = {name: check(facts) for name, check in checks.items()}
 
     for path, fewer_facts in hide_each_fact(facts):
         counts["hidden facts"] += 1
         for name, check in checks.items():
             description = f"{name} without {path}"
             report, text = _run_check(check, fewer_facts, description=description)
-            if name in blocked_checks:
-                counts[f"a blocked report without a fact: {report['outcome']}"] += 1
+            if assessments[name].outcome != "blocked":
+                continue
+            counts[f"a blocked report without a fact: {report['outcome']}"] += 1
+            if report["blocked"] or not _is_warned_of_instead(assessments[name], check(fewer_facts)):
                 _verify_still_blocked(report, description=f"{description}:\n{text}")

@@ -174,6 +174,17 @@ def test_leader_cannot_stop_while_a_list_lacks_a_successor(node_id):
     assert check_stop(facts, 3).exit_code == PASSED
 
 
+def test_warning_of_an_unreadable_list_names_the_successors_to_look_for():
+    [warning] = render_json(check_stop(hide_configs(STATIC, 6), 1))["warnings"]
+    assert "has voters 2, 3" in warning
+
+
+def test_leader_cannot_stop_in_a_roll_until_a_broker_out_of_reach_is_accepted():
+    facts = hide_configs(change_broker(STATIC, 6, running=UNREADABLE), 6)
+    assert check_stop(facts, 1, require_healthy=True).exit_code == INCOMPLETE
+    assert check_stop(facts, 1, require_healthy=True, tolerances=Tolerances(unseen_nodes={6})).exit_code == PASSED
+
+
 def test_other_address_of_a_successor_is_a_warning():
     facts = configure(STATIC, 4, {VOTERS: format_voter_list([1, 2]) + ",3@old:9093"})
     assert "old:9093 for voter 3" in check_stop(facts, 1).warnings[0].text
