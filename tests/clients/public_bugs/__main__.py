@@ -7,7 +7,6 @@ The ports 9092, 15432 and 18081 must be free.
 from __future__ import annotations
 
 import argparse
-from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from scripts.long_forms.parts import run_part
@@ -20,13 +19,10 @@ from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
 
 
-def _check_bug(bug: Bug, services: Sequence[Service], directory: Path) -> Iterator[str]:
-    """Run those of the services that are its variants, and yield what was not expected in its stored runs."""
-    for service in bug.services:
-        if service in services:
-            print(f"{service.name}: {run_trial(bug, service, directory).summarize()}", flush=True)
-    if result := load_result(bug, directory):
-        yield from (f"{bug.name}: {line}" for line in result.list_surprises())
+def _run_variant(bug: Bug, service: Service, directory: Path) -> list[str]:
+    """Store its run, and return no problem, since only the runs of both variants give a result."""
+    print(f"{service.name}: {run_trial(bug, service, directory).summarize()}", flush=True)
+    return []
 
 
 def main() -> None:
@@ -44,14 +40,16 @@ def main() -> None:
     if options.install:
         return
 
-    surprises = []
     for bug in BUGS:
-        surprises += run_part(bug.name, _check_bug, bug, services, options.directory)
+        for service in bug.services:
+            if service in services:
+                run_part(f"the run of {service.name}", _run_variant, bug, service, options.directory)
     results = [result for bug in BUGS if (result := load_result(bug, options.directory))]
     if len(results) == len(BUGS):
         update_page(results)
     else:
         print("the page is unchanged, since it needs a run of each faulty service")
+    surprises = [f"{result.bug.name}: {line}" for result in results for line in result.list_surprises()]
     if surprises:
         raise SystemExit("\n".join(surprises))
 
