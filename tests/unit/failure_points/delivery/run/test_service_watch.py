@@ -3,6 +3,7 @@
 import math
 from contextlib import asynccontextmanager
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 import trio
@@ -25,7 +26,7 @@ def run(tmp_path):
 
 
 @asynccontextmanager
-async def watch_service(run):
+async def watch_service(run, *, has_started=True):
     """Yield a function that waits for some seconds, and returns how the service was stopped by then, if it was."""
     with run.state.open_process(math.inf) as process:
         watch = ServiceWatch(run.context, process)
@@ -37,8 +38,9 @@ async def watch_service(run):
 
         async with trio.open_nursery() as nursery:
             nursery.start_soon(watch.stop_when_done)
-            run.join()
-            run.fetch()
+            if has_started:
+                run.join()
+                run.fetch()
             yield wait
             nursery.cancel_scope.cancel()
 
@@ -50,6 +52,28 @@ async def test_service_that_has_committed_all_is_stopped_after_the_quiet_time(ru
 
         assert await wait(QUIET_S - 0.5) is None
         assert (await wait(1)).reason is StopReason.COMMITTED
+
+
+async def test_service_is_checked_rarely_until_its_first_fetch(run, autojump_clock):
+    run.context = replace(run.context, has_faults=True)
+    run.broker.respond = respond = Mock(wraps=run.broker.respond)
+    async with watch_service(run, has_started=False) as wait:
+        run.join()
+        await wait(4)
+        early_count = respond.call_count
+
+        run.fetch()
+        await wait(4)
+
+    assert 0 < 4 * early_count < respond.call_count
+
+
+async def test_service_that_never_fetches_stalls_despite_the_rare_checks(run, autojump_clock):
+    run.context = replace(run.context, has_faults=True)
+    async with watch_service(run, has_started=False) as wait:
+        run.join()
+
+        assert (await wait(TIMEOUT_S + 3)).reason is StopReason.STALLED
 
 
 async def test_each_write_begins_the_quiet_time_anew(run, autojump_clock):
