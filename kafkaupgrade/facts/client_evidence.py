@@ -117,7 +117,7 @@ class EvidenceFile(NamedTuple):
     gaps: tuple[str, ...]
     """The reasons why it may hide a rejected request."""
     omission: str | None = None
-    """The rotated siblings that were not passed or are missing, if they leave the evidence complete."""
+    """What its log lacks without being incomplete, such as rotated siblings that were not passed or are missing."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -6,7 +6,6 @@ from datetime import datetime
 
 from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later
 from kafkaupgrade.inspection.client_evidence.file_sets import Reading
-from kafkaupgrade.inspection.client_evidence.holes import HoleSearch
 from kafkaupgrade.inspection.client_evidence.line_breaks import compile_phrase
 from kafkaupgrade.inspection.client_evidence.log_blocks import (
     find_layout_start,
@@ -21,6 +20,7 @@ from kafkaupgrade.inspection.client_evidence.log_records import (
     parse_record,
     parse_time,
 )
+from kafkaupgrade.inspection.client_evidence.nul_runs import NulSearch
 from kafkaupgrade.inspection.client_evidence.quick_search import REMOVAL_MARK, QuickSearch
 from kafkaupgrade.inspection.client_evidence.record_fragments import (
     LAST_FIELDS,
@@ -34,7 +34,8 @@ from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sighting
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
 _UNREADABLE = "some of its requests are cut off in or before their headers, or have another format"
-_HOLE = "NUL bytes have replaced a part of its text, as after a crash of its host"
+_NUL_RUN = "NUL bytes may have replaced a part of its text, as after a crash of its host; pass a log of another period"
+_LEADING_NUL_RUN = "its beginning, which has only NUL bytes, as after copytruncate or a crash of its host"
 _UNKNOWN_RELEASE = "its requests lack their connections, so it may be from Kafka 4, which logs no rejected request"
 _MAX_STACK_TRACE_BYTES = 2**15
 _BROKEN_START = compile_phrase(RECORD_START)
@@ -63,7 +64,7 @@ class _LogReader:
         self._rejections = rejections
         self._search = QuickSearch(sightings.rejected_versions)
         self._server_lines = ServerLines(self._add_error)
-        self._holes = HoleSearch()
+        self._nul_search = NulSearch()
         self._kind: EvidenceKind | None = None
         self._period: Period | None = None
         self._period_of_lines: Period | None = None
@@ -80,7 +81,7 @@ class _LogReader:
     def read_block(self, block: bytes) -> None:
         """Judge the records of a block, and read the text between them."""
         self._has_nul_in_block = b"\0" in block
-        self._holes.read(block)
+        self._nul_search.read(block)
         self._parse(_BROKEN_START.sub(RECORD_START, self._search.reduce(block)))
         last_start = find_previous_start(block, len(block))
         if last_start >= 0:
@@ -100,16 +101,17 @@ class _LogReader:
         self._judge_held_lines()
         self._server_lines.read(b"", is_last=True)
         gaps = self._server_lines.gaps | (set() if self._is_readable else {_UNREADABLE})
-        if self._holes.has_hole:
-            gaps.add(_HOLE)
+        if self._nul_search.has_run_after_text:
+            gaps.add(_NUL_RUN)
         may_omit_rejections = self._kind is EvidenceKind.REQUEST_LOG and not self._shows_release
         if may_omit_rejections and self._sightings.rejected_versions and not self._has_server_lines:
             gaps.add(_UNKNOWN_RELEASE)
         period = self._period
         if self._kind is not EvidenceKind.REQUEST_LOG:
             period = Period.around([*(period or ()), *(self._period_of_lines or ())])
+        omission = _LEADING_NUL_RUN if self._nul_search.has_leading_run else None
         return Reading(
-            EvidenceFile(name, self._kind, period, tuple(sorted(gaps))),
+            EvidenceFile(name, self._kind, period, tuple(sorted(gaps)), omission),
             is_text=self._is_text,
             has_server_lines=self._has_server_lines,
             omits_rejections=self._omits_rejections,

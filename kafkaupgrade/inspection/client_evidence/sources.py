@@ -198,6 +198,18 @@ def _iter_tar_members(source: Source) -> Iterator[Source]:
         for member in archive:
             if member.isfile():
                 yield _open_source(f"{source.name}:{member.name}", archive.extractfile(member), [])
+        if not _is_tar_padding(archive.fileobj):
+            source.damage[:] = ["it is damaged, truncated or joined to another archive, so its end was not read"]
+
+
+def _is_tar_padding(rest: Any) -> bool:
+    """Return whether only NULs remain, and at least one. ``tarfile`` takes any unreadable header for the end."""
+    has_padding = False
+    while data := rest.read(tarfile.RECORDSIZE):
+        if any(data):
+            return False
+        has_padding = True
+    return has_padding
 
 
 def _iter_zip_members(source: Source, path: Path) -> Iterator[Source]:

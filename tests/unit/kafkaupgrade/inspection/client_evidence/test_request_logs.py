@@ -285,7 +285,7 @@ def test_end_of_a_lost_record_does_not_complete_one_that_was_cut_off_earlier(tmp
 
 @pytest.mark.parametrize("size", [64, 4_096, 2 * log_blocks.BLOCK_BYTES])
 @pytest.mark.parametrize("later_count", [0, 3])
-def test_log_with_a_hole_is_not_checked(tmp_path, size, later_count):
+def test_log_with_a_run_of_nul_bytes_is_not_checked(tmp_path, size, later_count):
     accepted = build_line(api=(0, 9))
 
     [gap] = read(tmp_path, accepted * 3 + build_line()[:20] + "\0" * size + accepted * later_count).files[0].gaps
@@ -294,8 +294,11 @@ def test_log_with_a_hole_is_not_checked(tmp_path, size, later_count):
 
 
 @pytest.mark.parametrize("size", [4_096, 2 * log_blocks.BLOCK_BYTES])
-def test_nul_bytes_at_the_start_of_a_truncated_log_are_no_hole(tmp_path, size):
-    assert read(tmp_path, "\0" * size + build_line(api=(0, 9)) * 3).is_complete
+def test_nul_bytes_at_the_start_of_a_log_are_listed_as_left_out(tmp_path, size):
+    evidence = read(tmp_path, "\0" * size + build_line(api=(0, 9)) * 3)
+
+    assert evidence.is_complete
+    assert "its beginning" in evidence.files[0].omission
 
 
 def test_nul_at_a_line_break_does_not_end_a_record(tmp_path):

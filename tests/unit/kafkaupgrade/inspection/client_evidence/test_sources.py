@@ -87,6 +87,24 @@ def test_an_empty_or_truncated_archive_is_not_checked(tmp_path, pack):
     assert not any(read(tmp_path, data[:size]).is_complete for size in range(1, len(data) - 60, 37))
 
 
+@pytest.mark.parametrize(
+    "damage",
+    [
+        pytest.param(lambda first, _: first, id="cut at a header"),
+        pytest.param(lambda first, rest: first + rest[:100], id="cut in a header"),
+        pytest.param(lambda first, rest: first + bytes(1_024) + rest[1_024:], id="NULs over a header"),
+        pytest.param(lambda first, rest: first + b"x" + rest[1:], id="wrong checksum"),
+        pytest.param(lambda first, rest: (first + rest) * 2, id="two archives"),
+    ],
+)
+def test_a_tar_archive_that_ends_early_between_members_is_not_checked(tmp_path, damage):
+    data = gzip.decompress(pack_tar({"a.log": LOG, "b.log": LOG * 3}))
+    header = data.index(b"b.log")
+
+    assert read(tmp_path, data).is_complete
+    assert not read(tmp_path, damage(data[:header], data[header:])).is_complete
+
+
 def test_a_file_that_cannot_be_opened_is_named(tmp_path):
     with pytest.raises(ToolError, match="missing: No such file"):
         read_client_evidence([tmp_path / "missing"], "4.4")
