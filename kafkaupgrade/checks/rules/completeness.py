@@ -100,6 +100,17 @@ def cluster_was_observed(situation: Situation) -> Iterator[Finding]:
             voter_list = read_voter_list(member.config.current)
             if isinstance(voter_list, Unknown) and not member.is_down:
                 yield report_unknown_setting(STATIC_VOTERS, voter_list, member)
+        if situation.facts.quorum.leader_id in situation.stopped_ids:
+            yield from _assume_lists_of_observers(situation)
+
+
+def _assume_lists_of_observers(situation: Situation) -> Iterator[Finding]:
+    """Account for each unread list. It does not make the stop incomplete, so access to the controllers suffices."""
+    for member in situation.members.values():
+        voter_list = read_voter_list(member.config.current)
+        keeps_running = not member.is_down and member.node_id not in situation.stopped_ids
+        if isinstance(voter_list, Unknown) and keeps_running and not member.is_voter:
+            yield Finding(Severity.ASSUMPTION, f"the {STATIC_VOTERS}", node_ids=(member.node_id,), unknown=voter_list)
 
 
 @rule(source="The releases in schemas/releases")

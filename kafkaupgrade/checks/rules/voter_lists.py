@@ -272,7 +272,7 @@ def _warn_of_doubtful_lists(
                 ids_by_listing.setdefault((voter_id, address), []).append(member.node_id)
 
     successors = format_names("voter", sorted(successor_ids))
-    advice = Advice.of(f"make sure that it has {successors}, since a node cannot follow a leader that its list lacks")
+    advice = Advice.of(f"make sure that each such list has {successors}, since a node cannot follow an unlisted leader")
     for warning in warn_of_unknown(STATIC_VOTERS, unreadable):
         yield replace(warning, advice=advice)
     for (voter_id, address), node_ids in ids_by_listing.items():

@@ -174,9 +174,12 @@ def test_leader_cannot_stop_while_a_list_lacks_a_successor(node_id):
     assert check_stop(facts, 3).exit_code == PASSED
 
 
-def test_warning_of_an_unreadable_list_names_the_successors_to_look_for():
-    [warning] = render_json(check_stop(hide_configs(STATIC, 6), 1))["warnings"]
-    assert "has voters 2, 3" in warning
+def test_unreadable_list_is_an_assumption_with_a_warning_that_names_the_successors():
+    facts = hide_configs(STATIC, 6)
+    report = render_json(check_stop(facts, 1))
+    assert "has voters 2, 3" in report["warnings"][0]
+    assert f"{VOTERS} of node 6" in report["assumptions"][0]
+    assert render_json(check_stop(facts, 2))["assumptions"] == []
 
 
 def test_leader_cannot_stop_in_a_roll_until_a_broker_out_of_reach_is_accepted():
