@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 
 _POLL_S = 0.05
 _STATUS_INTERVAL_S = 0.25
+_MIN_INTERVAL_S = 0.001
+"""Rounding can leave a remainder that is too small to advance a virtual clock."""
 _STARTING_INTERVAL_S = 2.0
 """A check sends several requests to the brokers, which takes processor time from a service that is starting."""
 _LINES_INTERVAL_S = 1.0
@@ -115,7 +117,7 @@ class ServiceWatch:
             return _STATUS_INTERVAL_S
         _, status = self._history[-1]
         remaining_s = self._pace.compute_remaining_quiet_s(status)
-        return remaining_s if 0 < remaining_s < _STATUS_INTERVAL_S else _STATUS_INTERVAL_S
+        return max(remaining_s, _MIN_INTERVAL_S) if 0 < remaining_s < _STATUS_INTERVAL_S else _STATUS_INTERVAL_S
 
     async def _keep_time(self) -> None:
         while True:
