@@ -41,7 +41,7 @@ def run_part(
     result = results.setdefault(f"{code_hash} {name}", _Result(problems=[], is_finished=False))
     problems = result["problems"]
     if result["is_finished"]:
-        print(f"{name}: {'failed' if problems else 'passed'} before the interruption", flush=True)
+        print(f"{name}: {'failed' if problems else 'finished'} before the interruption", flush=True)
         return problems
 
     def store() -> None:

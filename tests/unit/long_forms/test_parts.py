@@ -20,7 +20,7 @@ def test_resumed_form_repeats_only_the_interrupted_part(project):
     output = project.run(*ARGUMENTS)
 
     assert count_calls(project) == [1, 2, 1]
-    assert "first: passed before the interruption" in output
+    assert "first: finished before the interruption" in output
     assert " s after resuming" in output
 
 
