@@ -11,6 +11,7 @@ from dataclasses import replace
 
 import pytest
 
+from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import AlterClientQuotasRequest, IncrementalAlterConfigsRequest
 from kafkaproto.messages import alter_client_quotas_request as quotas
 from kafkaproto.messages import incremental_alter_configs_request as configs
@@ -75,6 +76,12 @@ def _build_invalid_subscription():
     return fixed_step(version=1, message=IncrementalAlterConfigsRequest(resources=[resource]))
 
 
+def _build_repeated_group():
+    """Build a request that names a group twice. A release without group configs has a result for each."""
+    resource = configs.AlterConfigsResource(resource_type=ConfigResourceType.GROUP, resource_name="twice")
+    return fixed_step(version=1, message=IncrementalAlterConfigsRequest(resources=[resource, resource]))
+
+
 def _generate_steps(release, rng):
     yield build_root_logger_change()
     # Topic configs need topics, and those need unfenced brokers. The rest of TOPICS stay unknown.
@@ -89,6 +96,7 @@ def _generate_steps(release, rng):
     for index, api_key in enumerate(rng.choices(apis, weights, k=STEPS)):
         if index == STEPS_BEFORE_KRAFT_UPGRADE:
             yield build_feature_update({KRAFT_VERSION: 1})
+            yield build_feature_update({KRAFT_VERSION: 0}, validate_only=True)
         yield draw_step(rng, api_key, release=release)
 
 
@@ -96,7 +104,7 @@ def _list_round_steps(release, round_index):
     steps = list(_generate_steps(release, random.Random(f"{SEED + round_index} {release}")))
     if round_index == 0:
         # These steps are not random, so one round is enough.
-        steps.append(_build_invalid_subscription())
+        steps += [_build_invalid_subscription(), _build_repeated_group()]
         steps += _generate_oversized_steps()
     return steps
 

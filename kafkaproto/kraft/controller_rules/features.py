@@ -26,7 +26,12 @@ from enum import StrEnum
 from typing import NamedTuple
 
 from kafkaproto.constants import UpgradeType
-from kafkaproto.kraft.controller_rules.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_ONLY, KRAFT_VERSION_UPGRADE
+from kafkaproto.kraft.controller_rules.release_changes import (
+    ATOMIC_FEATURE_UPDATES,
+    IGNORED_KRAFT_VERSION_RECORD,
+    KRAFT_ONLY,
+    KRAFT_VERSION_UPGRADE,
+)
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.java_hash import hash_string, sort_by_hash
 from kafkaproto.kraft.metadata.registrations import FeatureRange
@@ -305,8 +310,7 @@ def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]
 def _check_rules(context: FeatureContext, update: Update, proposed_levels: Mapping[str, int]) -> Iterator[Rejection]:
     """Yield the rejections of checks 5 and 6 in the module docstring."""
     is_raft_feature = context.is_raft_feature(update.feature)
-    # Before 4.1, an update of kraft.version is compared with its FeatureLevelRecord, and not with the quorum state.
-    current = context.level(KRAFT_VERSION) if is_raft_feature else context.image.features.get(update.feature, 0)
+    current = _get_compared_level(context, update.feature)
     is_upgrade = update.upgrade_type == UpgradeType.UPGRADE
     contradicts_type = update.level < current if is_upgrade else update.level > current
 
@@ -318,6 +322,15 @@ def _check_rules(context: FeatureContext, update: Update, proposed_levels: Mappi
         yield from _check_kraft_version(context, update, current)
     elif context.is_since(ATOMIC_FEATURE_UPDATES):
         yield from _check_dependencies(context, update, proposed_levels)
+
+
+def _get_compared_level(context: FeatureContext, feature: str) -> int:
+    """Return the level from which an update goes up or down. Before 4.1, the quorum state is not considered."""
+    if context.is_raft_feature(feature):
+        return context.level(feature)
+    if feature == KRAFT_VERSION and context.is_since(IGNORED_KRAFT_VERSION_RECORD):
+        return 0
+    return context.image.features.get(feature, 0)
 
 
 def _check_metadata_version(context: FeatureContext, update: Update, current: int) -> Iterator[Rejection]:

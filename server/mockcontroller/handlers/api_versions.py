@@ -23,7 +23,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
-from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY
+from kafkaproto.kraft.controller_rules.release_changes import IGNORED_KRAFT_VERSION_RECORD
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.api_versions_response import ApiVersion, FinalizedFeatureKey, SupportedFeatureKey
 from kafkaproto.protocol.api_keys import ApiKey
@@ -119,7 +119,7 @@ def _collect_finalized_levels(node: NodeState) -> dict[str, int]:
         # A node that has read no metadata.version knows nothing of features, kraft.version included.
         return {}
     levels = dict(node.committed.features)
-    if is_since(node.config.release, KRAFT_ONLY):
+    if is_since(node.config.release, IGNORED_KRAFT_VERSION_RECORD):
         # Only 3.9 reports a FeatureLevelRecord of kraft.version, which has no effect on the quorum.
         levels.pop(KRAFT_VERSION, None)
     if node.committed.quorum.kraft_version > 0:

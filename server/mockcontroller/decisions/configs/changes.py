@@ -168,7 +168,8 @@ def decide(
         batches = (PendingBatch.data(*records, *build_clear_elr_records(node, records)),)
     # ``loggers`` handles each occurrence of a logger resource separately. PARTS has all other resource types.
     merged_types = KNOWN_TYPES if loggers is None else PARTS
-    return Decision(rejections, batches, merged=merged_types)
+    known_types = {resource.type for resource in resources if is_known_type(node, resource)}
+    return Decision(rejections, batches, merged=known_types.intersection(merged_types))
 
 
 def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
