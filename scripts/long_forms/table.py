@@ -41,6 +41,7 @@ FORMS = (
         command=f"{_SEEDED} pytest -q -rA tests/property --ignore {_UPGRADES} --ignore tests/property/delivery",
         defaults=_ROUNDS,
         needs=(NATIVE_CODEC,),
+        duration="31 minutes on busy cores",
     ),
     Form(
         name="sanitize",
@@ -48,6 +49,7 @@ FORMS = (
         summary="make sanitize, with a record of its result; TESTS takes paths or options",
         command="make sanitize TESTS={TESTS}",
         needs=(LINUX, require_program("gcc")),
+        duration="10 minutes on busy cores",
     ),
     Form(
         name="wireshark-test",
@@ -148,6 +150,7 @@ FORMS = (
         summary="plan again after each step, with each kind of access",
         command=f"{_ON_CLUSTERS} {_SERIAL} {_UPGRADES}/test_convergence.py",
         defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "200"},
+        duration="22 minutes on busy cores",
     ),
     Form(
         name="gate-test",
@@ -155,6 +158,7 @@ FORMS = (
         summary="apply plans to mock clusters that are damaged, or in which a node fails",
         command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_gates.py {_UPGRADES}/test_repairs.py",
         defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "200"},
+        duration="30 minutes on busy cores",
     ),
     Form(
         name="resume-test",
@@ -170,6 +174,7 @@ FORMS = (
         summary="roll mock clusters in batches, with wrong racks, moving replicas, failures and kills",
         command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_batches.py",
         defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "50"},
+        duration="12 minutes on busy cores",
     ),
     Form(
         name="account-test",
@@ -177,6 +182,7 @@ FORMS = (
         summary="judge apply from outside, with lost hosts, crashes, hanging requests and kills",
         command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_accounts.py",
         defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "200"},
+        duration="23 minutes on busy cores",
     ),
     Form(
         name="upgrade-test",
