@@ -14,10 +14,12 @@ import tarfile
 import zipfile
 import zlib
 from collections.abc import Callable, Iterator, Mapping
+from functools import partial
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 from kafkaproto.tools.runner import ToolError
+from kafkaupgrade.inspection.client_evidence.compressed_parts import CompressedParts
 
 STDIN = "-"
 
@@ -27,16 +29,19 @@ _MAX_NESTING = 4
 """Allows a compressed archive of compressed logs, and ends a file that contains itself."""
 _DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
     rb"\x1f\x8b\x08": gzip.open,
-    rb"BZh[1-9](?:1AY&SY|\x17rE8P)": bz2.open,
-    rb"\xfd7zXZ": lzma.open,
+    rb"BZh[1-9](?:1AY&SY|\x17rE8P)": partial(CompressedParts, bz2.BZ2Decompressor),
+    rb"\xfd7zXZ": partial(CompressedParts, lzma.LZMADecompressor),
 }
 _PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
 """The compressions that Python cannot read as a stream."""
 _TAR = rb"(?s).{257}ustar"
 _ZIP = rb"PK(\x03\x04|\x05\x06)"
+_ZIP_END = b"PK\x05\x06"
+_ZIP_END_FIELD_BYTES = 18
 COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
+_UNREAD_PART = "it is damaged, truncated or joined to another file, so a part of it was not read"
 
 
 class Source(NamedTuple):
@@ -199,7 +204,7 @@ def _iter_tar_members(source: Source) -> Iterator[Source]:
             if member.isfile():
                 yield _open_source(f"{source.name}:{member.name}", archive.extractfile(member), [])
         if not _is_tar_padding(archive.fileobj):
-            source.damage[:] = ["it is damaged, truncated or joined to another archive, so its end was not read"]
+            source.damage[:] = [_UNREAD_PART]
 
 
 def _is_tar_padding(rest: Any) -> bool:
@@ -218,3 +223,15 @@ def _iter_zip_members(source: Source, path: Path) -> Iterator[Source]:
             if not member.is_dir():
                 with archive.open(member) as stream:
                     yield _open_source(f"{source.name}:{member.filename}", stream, [])
+        if not _fills_file(archive, path):
+            source.damage[:] = [_UNREAD_PART]
+
+
+def _fills_file(archive: zipfile.ZipFile, path: Path) -> bool:
+    """Return whether the file has only this archive and padding. ``zipfile`` skips what is before and after it."""
+    first_offset = min((member.header_offset for member in archive.infolist()), default=0)
+    with path.open("rb") as file:
+        file.seek(archive.start_dir)
+        _, _, end = file.read().rpartition(_ZIP_END)
+    rest = end[_ZIP_END_FIELD_BYTES + len(archive.comment) :]
+    return first_offset == 0 and not any(rest)

@@ -105,6 +105,25 @@ def test_a_tar_archive_that_ends_early_between_members_is_not_checked(tmp_path, 
     assert not read(tmp_path, damage(data[:header], data[header:])).is_complete
 
 
+def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
+    archive = pack_zip({"a.log": LOG})
+
+    assert read(tmp_path, archive + bytes(512)).is_complete
+    assert not read(tmp_path, archive + archive).is_complete
+    assert not read(tmp_path, archive + LOG).is_complete
+
+
+@pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress])
+def test_a_compressed_file_with_an_unreadable_later_part_is_not_checked(tmp_path, compress):
+    part = compress(LOG * 1_000)
+
+    assert read(tmp_path, part + part + bytes(512)).is_complete
+    for rest in (LOG, b"\xff" + part[1:], part[:-10]):
+        evidence = read(tmp_path, part + rest)
+        assert list_ids(evidence) == ["app"]
+        assert not evidence.is_complete
+
+
 def test_a_file_that_cannot_be_opened_is_named(tmp_path):
     with pytest.raises(ToolError, match="missing: No such file"):
         read_client_evidence([tmp_path / "missing"], "4.4")
