@@ -40,7 +40,6 @@ from kafkaproto.messages import ClearElrRecord, ConfigRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
-from kafkaproto.schema.config_facts import PARTS
 from mockcontroller.decisions.configs.value_checks import check_values
 from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
@@ -166,10 +165,11 @@ def decide(
     batches: tuple[PendingBatch, ...] = ()
     if records and not validate_only:
         batches = (PendingBatch.data(*records, *build_clear_elr_records(node, records)),)
-    # ``loggers`` handles each occurrence of a logger resource separately. PARTS has all other resource types.
-    merged_types = KNOWN_TYPES if loggers is None else PARTS
-    known_types = {resource.type for resource in resources if is_known_type(node, resource)}
-    return Decision(rejections, batches, merged=known_types.intersection(merged_types))
+    merged_types = {resource.type for resource in resources if is_known_type(node, resource)}
+    if loggers is not None:
+        # ``loggers`` handles each occurrence of a logger resource separately.
+        merged_types.discard(ConfigResourceType.BROKER_LOGGER)
+    return Decision(rejections, batches, merged=merged_types)
 
 
 def build_clear_elr_records(node: NodeState, records: Iterable[ConfigRecord]) -> list[ClearElrRecord]:
