@@ -250,6 +250,7 @@ NAMES = {
         "cleared_elr": "build_clear_elr_records",
         "forbidden": "check_permission",
         "INTERVAL": "mockcontroller.decisions.configs.value_checks:INTERVAL",
+        "PARTS": "kafkaproto.schema.config_facts:PARTS",
         "RefusedError": "mockcontroller.exchange.api_error:ApiError",
     },
     "mockcontroller.decisions.configs.loggers": {"loggers": "list_loggers", "described_loggers": "describe_loggers"},
