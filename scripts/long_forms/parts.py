@@ -34,7 +34,7 @@ def run_part(
     if RESULTS_VARIABLE not in os.environ:
         return list(check(*args, **kwargs))
     path = Path(os.environ[RESULTS_VARIABLE])
-    results: dict[str, _Result] = json.loads(path.read_bytes()) if path.exists() else {}
+    results = _read_results(path)
     # An interrupted runner cannot know whether the code was changed and restored.
     checkout = Checkout(Path.cwd(), generated_pages=list_pages(FORMS))
     code_hash = checkout.hash_code()
@@ -57,3 +57,14 @@ def run_part(
     result["is_finished"] = True
     store()
     return problems
+
+
+def _read_results(path: Path) -> dict[str, _Result]:
+    try:
+        results: dict[str, _Result] = json.loads(path.read_bytes())
+    except FileNotFoundError:
+        return {}
+    except ValueError as error:
+        # Starting over unasked would forget a failure.
+        raise SystemExit(f"{path}: expected the results of a form's parts ({error}); delete the file") from error
+    return results

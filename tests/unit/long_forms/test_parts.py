@@ -87,6 +87,15 @@ def test_rewritten_page_discards_no_result(project, monkeypatch):
     assert run_part("first", iter, []) == ["a problem"]
 
 
+def test_unreadable_results_are_an_error_that_names_their_file(tmp_path, monkeypatch):
+    path = tmp_path / "empty.parts"
+    path.touch()
+    monkeypatch.setenv(RESULTS_VARIABLE, str(path))
+
+    with pytest.raises(SystemExit, match=r"empty\.parts: expected the results"):
+        run_part("first", iter, [])
+
+
 def test_part_always_runs_without_the_runner(monkeypatch):
     monkeypatch.delenv(RESULTS_VARIABLE, raising=False)
 
