@@ -54,6 +54,24 @@ async def test_service_that_has_committed_all_is_stopped_after_the_quiet_time(ru
         assert (await wait(1)).reason is StopReason.COMMITTED
 
 
+async def test_rounded_remainder_of_the_quiet_time_still_advances_the_clock(run, autojump_clock, monkeypatch):
+    check_times = []
+
+    def leave_remainder(*_):
+        check_times.append(trio.current_time())
+        # A watch that spins would otherwise never end this test.
+        return math.ulp(0) if len(check_times) < 20 else 0
+
+    monkeypatch.setattr(type(run.context.pace), "compute_remaining_quiet_s", leave_remainder)
+    async with watch_service(run) as wait:
+        run.write("abc")
+        run.commit(3)
+
+        assert (await wait(1)).reason is StopReason.COMMITTED
+
+    assert check_times[0] < check_times[-1]
+
+
 async def test_service_is_checked_rarely_until_its_first_fetch(run, autojump_clock):
     run.context = replace(run.context, has_faults=True)
     run.broker.respond = respond = Mock(wraps=run.broker.respond)
