@@ -1,0 +1,62 @@
+"""The clients' reproductions in docs/dev/upstream-defects.md show their defects on a real node."""
+
+import os
+import subprocess
+import sys
+
+import pytest
+
+from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
+from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
+from tests.clients.services.catalog import SERVICES
+from tests.interop.programs import require_program
+from tests.interop.real_kafka import RealCombined
+
+DOCUMENTED_RELEASE = "4.4.0"
+PROPERTIES = {**OF_ONE_BROKER, "max.incremental.fetch.session.cache.slots": "0"}
+
+
+@pytest.fixture(scope="module")
+def node(kafka_tools):
+    kafka_tools(DOCUMENTED_RELEASE)
+    with RealCombined(DOCUMENTED_RELEASE, properties=PROPERTIES) as combined:
+        yield combined
+
+
+def run_program(*command, environment=None):
+    """Return the lines that a command prints in the directory of the reproductions."""
+    result = subprocess.run(
+        command, cwd=DRIVERS_DIRECTORY, env=environment, stdout=subprocess.PIPE, text=True, check=True
+    )
+    return result.stdout.splitlines()
+
+
+def test_java_producer_hangs_after_aborted_offsets(node):
+    command = [node.tools.java, "-cp", node.tools.distribution.classpath, "AbortedOffsetsHang.java"]
+
+    # Each attempt is a race.
+    assert "the next transaction hangs" in run_program(*command, node.bootstrap_server)
+
+
+def test_confluent_kafka_stalls_after_a_rejected_offset_fetch(node):
+    assert run_program(sys.executable, "confluent_stall.py", "--bootstrap-server", node.bootstrap_server) == ["stalled"]
+
+
+def test_bytewax_succeeds_despite_a_rejected_write(node, tmp_path):
+    (service,) = (service for service in SERVICES if service.name == "bytewax")
+    packages = tmp_path / "packages"
+    install_python_packages(packages, service.program.packages)
+    command = [sys.executable, "bytewax_rejected_write.py", "--bootstrap-server", node.bootstrap_server]
+
+    lines = run_program(*command, environment={**os.environ, "PYTHONPATH": str(packages)})
+
+    assert lines == ["the dataflow has succeeded, and stored 2 of 3 records"]
+
+
+@pytest.mark.parametrize(("manifest", "is_fetched"), [("defects.mod", "false"), ("go.mod", "true")])
+def test_only_the_old_franz_go_stalls_without_a_fetch_session(node, manifest, is_fetched):
+    require_program("go")
+
+    lines = run_program("go", "run", "-C", "go", "-modfile", manifest, "./sessionless-fetch", node.bootstrap_server)
+
+    assert lines == ["first record fetched: true", f"second record fetched: {is_fetched}"]
