@@ -19,6 +19,13 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 from kafkaproto.tools.runner import ToolError
+from kafkaupgrade.inspection.client_evidence.archives import (
+    Member,
+    UnreadPartError,
+    iter_tar_members,
+    iter_zip_members,
+    normalize_name,
+)
 from kafkaupgrade.inspection.client_evidence.compressed_parts import CompressedParts
 
 STDIN = "-"
@@ -32,16 +39,15 @@ _DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
     rb"BZh[1-9](?:1AY&SY|\x17rE8P)": partial(CompressedParts, bz2.BZ2Decompressor),
     rb"\xfd7zXZ": partial(CompressedParts, lzma.LZMADecompressor),
 }
-_PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
-"""The compressions that Python cannot read as a stream."""
+_PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"P\*M\x18": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
+"""The compressions that Python cannot read as a stream. The second is the skippable frame with which pzstd begins."""
 _TAR = rb"(?s).{257}ustar"
 _ZIP = rb"PK(\x03\x04|\x05\x06)"
-_ZIP_END = b"PK\x05\x06"
-_ZIP_END_FIELD_BYTES = 18
 COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
-_UNREAD_PART = "it is damaged, truncated or joined to another file, so a part of it was not read"
+_UNREAD_PART = "it is damaged, truncated or joined to another file, so a part was not read; pass each archive by itself"
+_OUTSIDE_LINK = "it is a link to a file that the archive lacks; pack that file in its place, as tar -h does"
 
 
 class Source(NamedTuple):
@@ -150,11 +156,11 @@ def _open_contents(source: Source, path: Path | None) -> Iterator[Source] | None
         if re.match(magic, source.head):
             return _run_decompressor(program, source, path)
     if re.match(_TAR, source.head):
-        return _guard_archive(source, _iter_tar_members(source))
+        return _open_members(source, iter_tar_members(source.stream))
     if re.match(_ZIP, source.head):
         if path is None:
             raise ToolError(f"{source.name}: is a zip archive in a pipe or another archive; unpack it first")
-        return _guard_archive(source, _iter_zip_members(source, path))
+        return _open_members(source, iter_zip_members(path))
     return None
 
 
@@ -184,54 +190,28 @@ def _run_decompressor(program: str, source: Source, path: Path | None) -> Iterat
         yield _open_source(source.name, _ProgramOutput(process), source.damage)
 
 
-def _guard_archive(archive: Source, members: Iterator[Source]) -> Iterator[Source]:
-    """Yield the members. If there are none, or some may be missing, an empty source stands for the archive."""
-    is_empty = True
+def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source]:
+    """Yield the files. An empty source stands for a link out of the archive, and for an empty or damaged archive."""
+    has_files = False
+    names = set()
+    link_targets = {}
     try:
         for member in members:
-            is_empty = False
-            yield member
-    # zipfile raises RuntimeError for an encrypted member, or one with an unknown compression.
-    except (*_DAMAGE_ERRORS, RuntimeError):
+            source_name = f"{archive.name}:{member.name}"
+            names.add(normalize_name(member.name))
+            if member.link_target is not None:
+                link_targets[source_name] = member.link_target
+            if member.content is not None:
+                has_files = True
+                yield _open_source(source_name, member.content, [])
+    except UnreadPartError:
+        archive.damage[:] = [_UNREAD_PART]
+    # zipfile raises RuntimeError for an encrypted member or an unknown compression, and ValueError for a damaged name.
+    except (*_DAMAGE_ERRORS, RuntimeError, ValueError):
         archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
-    if is_empty or archive.damage:
+
+    for source_name, target in link_targets.items():
+        if target not in names:
+            yield Source(source_name, b"", io.BytesIO(), [_OUTSIDE_LINK])
+    if not has_files or archive.damage:
         yield archive._replace(head=b"", stream=io.BytesIO())
-
-
-def _iter_tar_members(source: Source) -> Iterator[Source]:
-    with tarfile.open(fileobj=source.stream, mode="r|") as archive:
-        for member in archive:
-            if member.isfile():
-                yield _open_source(f"{source.name}:{member.name}", archive.extractfile(member), [])
-        if not _is_tar_padding(archive.fileobj):
-            source.damage[:] = [_UNREAD_PART]
-
-
-def _is_tar_padding(rest: Any) -> bool:
-    """Return whether only NULs remain, and at least one. ``tarfile`` takes any unreadable header for the end."""
-    has_padding = False
-    while data := rest.read(tarfile.RECORDSIZE):
-        if any(data):
-            return False
-        has_padding = True
-    return has_padding
-
-
-def _iter_zip_members(source: Source, path: Path) -> Iterator[Source]:
-    with zipfile.ZipFile(path) as archive:
-        for member in archive.infolist():
-            if not member.is_dir():
-                with archive.open(member) as stream:
-                    yield _open_source(f"{source.name}:{member.filename}", stream, [])
-        if not _fills_file(archive, path):
-            source.damage[:] = [_UNREAD_PART]
-
-
-def _fills_file(archive: zipfile.ZipFile, path: Path) -> bool:
-    """Return whether the file has only this archive and padding. ``zipfile`` skips what is before and after it."""
-    first_offset = min((member.header_offset for member in archive.infolist()), default=0)
-    with path.open("rb") as file:
-        file.seek(archive.start_dir)
-        _, _, end = file.read().rpartition(_ZIP_END)
-    rest = end[_ZIP_END_FIELD_BYTES + len(archive.comment) :]
-    return first_offset == 0 and not any(rest)

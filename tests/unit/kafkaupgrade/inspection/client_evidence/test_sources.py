@@ -5,6 +5,7 @@ import gzip
 import io
 import lzma
 import shutil
+import stat
 import tarfile
 import zipfile
 
@@ -21,21 +22,30 @@ from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_CAP
 LOG = build_line().encode()
 
 
-def pack_tar(files):
+def pack_tar(files, links=(), link_type=tarfile.SYMTYPE):
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w:gz") as archive:
         for name, content in files.items():
             member = tarfile.TarInfo(name)
             member.size = len(content)
             archive.addfile(member, io.BytesIO(content))
+        for name, target in links:
+            link = tarfile.TarInfo(name)
+            link.type = link_type
+            link.linkname = target
+            archive.addfile(link)
     return data.getvalue()
 
 
-def pack_zip(files):
+def pack_zip(files, links=()):
     data = io.BytesIO()
     with zipfile.ZipFile(data, "w", zipfile.ZIP_DEFLATED) as archive:
         for name, content in files.items():
             archive.writestr(name, content)
+        for name, target in links:
+            link = zipfile.ZipInfo(name)
+            link.external_attr = stat.S_IFLNK << 16
+            archive.writestr(link, target)
     return data.getvalue()
 
 
@@ -51,6 +61,8 @@ def test_zstd_is_read_by_its_program_or_else_named(tmp_path, monkeypatch):
     data = bytes(cramjam.zstd.compress(LOG))
     if shutil.which("zstd"):
         assert list_ids(read(tmp_path, data)) == ["app"]
+        skippable_frame = bytes.fromhex("502a4d18 04000000") + len(data).to_bytes(4, "little")
+        assert read(tmp_path, skippable_frame + data).is_complete
         assert "damaged" in read(tmp_path, data[:-5]).files[0].gaps[0]
 
     monkeypatch.setenv("PATH", "")
@@ -111,6 +123,36 @@ def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
     assert read(tmp_path, archive + bytes(512)).is_complete
     assert not read(tmp_path, archive + archive).is_complete
     assert not read(tmp_path, archive + LOG).is_complete
+
+
+def test_no_flipped_bit_in_the_directory_of_a_zip_archive_hides_a_member(tmp_path):
+    archive = pack_zip({"é.log": LOG, "b.log": build_line("b").encode()})
+
+    for position in range(archive.index(b"PK\1\2"), len(archive)):
+        for bit in (1, 128):
+            damaged = bytearray(archive)
+            damaged[position] ^= bit
+            evidence = read(tmp_path, bytes(damaged))
+            assert not evidence.is_complete or list_ids(evidence) == ["app", "b"], (position, bit)
+
+
+@pytest.mark.parametrize("pack", [pack_tar, pack_zip])
+@pytest.mark.parametrize(
+    ("target", "is_inside"),
+    [("a.log", True), ("../logs/a.log", True), ("/logs/a.log", True), ("../a.log", False), ("/a.log", False)],
+)
+def test_a_symbolic_link_is_checked_only_if_the_archive_has_its_target(tmp_path, pack, target, is_inside):
+    evidence = read(tmp_path, pack({"./logs/a.log": LOG}, links=[("./logs/a.log.1", target)]))
+
+    unchecked_names = [file.name.partition(":")[2] for file in evidence.files if file.gaps]
+    assert unchecked_names == ([] if is_inside else ["./logs/a.log.1"])
+
+
+@pytest.mark.parametrize(("target", "is_inside"), [("logs/a.log", True), ("a.log", False)])
+def test_a_hard_link_is_checked_only_if_the_archive_has_its_target(tmp_path, target, is_inside):
+    archive = pack_tar({"logs/a.log": LOG}, links=[("logs/b.log", target)], link_type=tarfile.LNKTYPE)
+
+    assert read(tmp_path, archive).is_complete == is_inside
 
 
 @pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress])
