@@ -145,7 +145,9 @@ def _verify_plan(cluster, request_log):
     assert plan["ready"]
     assert any(f"such records in topic {_AHEAD}." in warning for warning in plan["warnings"])
     assert request_plan(cluster, "4.4", *evidence)["readiness"] == "needs a decision"
-    options = ("--release-version", "4.4", "--dry-run", *evidence)
+    # Clusters that run at the same time would share the default state file, and its lock.
+    state_file = cluster.directory / "dry-run-state.json"
+    options = ("--release-version", "4.4", "--dry-run", "--state-file", str(state_file), *evidence)
     assert "risk=clients_are_accepted" in run_planner(cluster, "kafka-upgrade apply", *options).stdout
 
 
