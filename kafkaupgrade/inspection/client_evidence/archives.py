@@ -11,11 +11,13 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 _ZIP_END = b"PK\x05\x06"
-# These count from the end of that signature.
+_ZIP64_END = b"PK\x06\x06"
+# These count from the end of their record's signature.
 _ZIP_END_FIELD_BYTES = 18
 _ZIP_MEMBER_COUNT = slice(6, 8)
-_ZIP64_COUNT = 0xFFFF
-"""It says that the count is in another record."""
+_ZIP64_MEMBER_COUNT = slice(28, 36)
+_ZIP64_COUNT_MARKER = b"\xff\xff"
+_ZIP_UTF8_FLAG = 0x800
 _MAX_LINK_BYTES = 4_096
 
 
@@ -30,12 +32,7 @@ class Member(NamedTuple):
     content: IO[bytes] | None = None
     """It is valid until the next member is taken."""
     link_target: str | None = None
-    """As `normalize_name` returns it."""
-
-
-def normalize_name(name: str) -> str:
-    """Return a form in which a member's name equals a link to it. Archivers remove the leading slash of a name."""
-    return posixpath.normpath(name).lstrip("/")
+    """As that of a symbolic link."""
 
 
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
@@ -45,9 +42,9 @@ def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
             if entry.isfile():
                 yield Member(entry.name, archive.extractfile(entry))
             elif entry.issym():
-                yield _describe_symbolic_link(entry.name, entry.linkname)
+                yield Member(entry.name, link_target=entry.linkname)
             elif entry.islnk():
-                yield Member(entry.name, link_target=normalize_name(entry.linkname))
+                yield _describe_hard_link(entry)
             else:
                 yield Member(entry.name)
         if not _is_tar_padding(archive.fileobj):
@@ -58,22 +55,26 @@ def iter_zip_members(path: Path) -> Iterator[Member]:
     """Yield the members, and then raise `UnreadPartError` if the file has more."""
     with zipfile.ZipFile(path) as archive:
         for entry in archive.infolist():
-            if entry.is_dir():
-                yield Member(entry.filename)
-                continue
-            unix_mode = entry.external_attr >> 16
+            # Opening also checks the name, whose damage could turn a file into a directory.
             with archive.open(entry) as content:
-                if stat.S_ISLNK(unix_mode):
-                    target = content.read(_MAX_LINK_BYTES).decode(errors="replace")
-                    yield _describe_symbolic_link(entry.filename, target)
-                else:
-                    yield Member(entry.filename, content)
+                yield _describe_zip_entry(entry, content)
         if not _fills_file(archive, path):
             raise UnreadPartError
 
 
-def _describe_symbolic_link(name: str, target: str) -> Member:
-    return Member(name, link_target=normalize_name(posixpath.join(posixpath.dirname(name), target)))
+def _describe_hard_link(entry: tarfile.TarInfo) -> Member:
+    """Its target is the name of another member."""
+    directory = posixpath.dirname(entry.name)
+    return Member(entry.name, link_target=posixpath.relpath(f"/{entry.linkname}", f"/{directory}"))
+
+
+def _describe_zip_entry(entry: zipfile.ZipInfo, content: IO[bytes]) -> Member:
+    unix_mode = entry.external_attr >> 16
+    if stat.S_ISLNK(unix_mode):
+        # zipfile decodes the names so.
+        encoding = "utf-8" if entry.flag_bits & _ZIP_UTF8_FLAG else "cp437"
+        return Member(entry.filename, link_target=content.read(_MAX_LINK_BYTES).decode(encoding, "replace"))
+    return Member(entry.filename) if entry.filename.endswith("/") else Member(entry.filename, content)
 
 
 def _is_tar_padding(rest: Any) -> bool:
@@ -95,8 +96,11 @@ def _fills_file(archive: zipfile.ZipFile, path: Path) -> bool:
     first_offset = min((entry.header_offset for entry in entries), default=0)
     with path.open("rb") as file:
         file.seek(archive.start_dir)
-        _, _, end = file.read().rpartition(_ZIP_END)
-    member_count = int.from_bytes(end[_ZIP_MEMBER_COUNT], "little")
-    has_all_members = member_count in (len(entries), _ZIP64_COUNT)
+        directory, _, end = file.read().rpartition(_ZIP_END)
+    member_count = end[_ZIP_MEMBER_COUNT]
+    _, zip64_signature, zip64_end = directory.rpartition(_ZIP64_END)
+    if member_count == _ZIP64_COUNT_MARKER and zip64_signature:
+        member_count = zip64_end[_ZIP64_MEMBER_COUNT]
+    has_all_members = int.from_bytes(member_count, "little") == len(entries)
     rest = end[_ZIP_END_FIELD_BYTES + len(archive.comment) :]
     return first_offset == 0 and has_all_members and not any(rest)

@@ -19,12 +19,12 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 from kafkaproto.tools.runner import ToolError
+from kafkaupgrade.inspection.client_evidence.archive_links import LinkSearch
 from kafkaupgrade.inspection.client_evidence.archives import (
     Member,
     UnreadPartError,
     iter_tar_members,
     iter_zip_members,
-    normalize_name,
 )
 from kafkaupgrade.inspection.client_evidence.compressed_parts import CompressedParts
 
@@ -46,8 +46,10 @@ _ZIP = rb"PK(\x03\x04|\x05\x06)"
 COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
-_UNREAD_PART = "it is damaged, truncated or joined to another file, so a part was not read; pass each archive by itself"
-_OUTSIDE_LINK = "it is a link to a file that the archive lacks; pack that file in its place, as tar -h does"
+_UNREAD_PART = (
+    "it is damaged, truncated or joined to another file, so a part was not read; if it is joined, pass each separately"
+)
+_OUTSIDE_LINK = "it is a link that leads out of the archive; pack its target instead, with tar -h or zip without -y"
 
 
 class Source(NamedTuple):
@@ -193,25 +195,20 @@ def _run_decompressor(program: str, source: Source, path: Path | None) -> Iterat
 def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source]:
     """Yield the files. An empty source stands for a link out of the archive, and for an empty or damaged archive."""
     has_files = False
-    names = set()
-    link_targets = {}
+    links = LinkSearch()
     try:
         for member in members:
-            source_name = f"{archive.name}:{member.name}"
-            names.add(normalize_name(member.name))
-            if member.link_target is not None:
-                link_targets[source_name] = member.link_target
+            links.add(member.name, member.link_target)
             if member.content is not None:
                 has_files = True
-                yield _open_source(source_name, member.content, [])
+                yield _open_source(f"{archive.name}:{member.name}", member.content, [])
     except UnreadPartError:
         archive.damage[:] = [_UNREAD_PART]
     # zipfile raises RuntimeError for an encrypted member or an unknown compression, and ValueError for a damaged name.
     except (*_DAMAGE_ERRORS, RuntimeError, ValueError):
         archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
 
-    for source_name, target in link_targets.items():
-        if target not in names:
-            yield Source(source_name, b"", io.BytesIO(), [_OUTSIDE_LINK])
+    for name in links.list_outside_links():
+        yield Source(f"{archive.name}:{name}", b"", io.BytesIO(), [_OUTSIDE_LINK])
     if not has_files or archive.damage:
         yield archive._replace(head=b"", stream=io.BytesIO())

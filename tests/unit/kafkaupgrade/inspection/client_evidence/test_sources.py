@@ -125,27 +125,45 @@ def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
     assert not read(tmp_path, archive + LOG).is_complete
 
 
-def test_no_flipped_bit_in_the_directory_of_a_zip_archive_hides_a_member(tmp_path):
-    archive = pack_zip({"é.log": LOG, "b.log": build_line("b").encode()})
+def test_no_damaged_byte_in_the_directory_of_a_zip_archive_hides_a_member(tmp_path):
+    archive = pack_zip({"é.log": LOG, "logs/b.log": build_line("b").encode()})
 
     for position in range(archive.index(b"PK\1\2"), len(archive)):
-        for bit in (1, 128):
-            damaged = bytearray(archive)
-            damaged[position] ^= bit
-            evidence = read(tmp_path, bytes(damaged))
-            assert not evidence.is_complete or list_ids(evidence) == ["app", "b"], (position, bit)
+        flipped_values = [archive[position] ^ (1 << bit) for bit in range(8)]
+        for value in (*flipped_values, *b"\0/"):
+            evidence = read(tmp_path, archive[:position] + bytes([value]) + archive[position + 1 :])
+            assert not evidence.is_complete or list_ids(evidence) == ["app", "b"], (position, value)
+
+
+def test_the_count_of_members_is_also_compared_in_zip64(tmp_path, monkeypatch):
+    monkeypatch.setattr(zipfile, "ZIP_FILECOUNT_LIMIT", 1)
+    archive = bytearray(pack_zip({"a.log": LOG, "b.log": LOG}))
+    end = archive.rindex(b"PK\5\6")
+    archive[end + 8 : end + 12] = b"\xff" * 4
+    assert read(tmp_path, bytes(archive)).is_complete
+
+    # The first entry's comment now covers the second entry.
+    archive[archive.index(b"PK\1\2") + 33] = 1
+
+    assert not read(tmp_path, bytes(archive)).is_complete
 
 
 @pytest.mark.parametrize("pack", [pack_tar, pack_zip])
 @pytest.mark.parametrize(
     ("target", "is_inside"),
-    [("a.log", True), ("../logs/a.log", True), ("/logs/a.log", True), ("../a.log", False), ("/a.log", False)],
+    [
+        *((target, True) for target in ("a.log", "../logs/a.log", ".", "../current", "../current/a.log")),
+        *((target, False) for target in ("b.log", "../../logs/a.log", "../current/b.log", "a.log.1", "/logs/a.log")),
+    ],
 )
 def test_a_symbolic_link_is_checked_only_if_the_archive_has_its_target(tmp_path, pack, target, is_inside):
-    evidence = read(tmp_path, pack({"./logs/a.log": LOG}, links=[("./logs/a.log.1", target)]))
+    links = [("./logs/a.log.1", target), ("./current", "logs")]
 
-    unchecked_names = [file.name.partition(":")[2] for file in evidence.files if file.gaps]
-    assert unchecked_names == ([] if is_inside else ["./logs/a.log.1"])
+    evidence = read(tmp_path, pack({"./logs/a.log": LOG}, links))
+
+    unchecked_files = [file for file in evidence.files if file.gaps]
+    assert [file.name.partition(":")[2] for file in unchecked_files] == ([] if is_inside else ["./logs/a.log.1"])
+    assert all("leads out of the archive" in file.gaps[0] for file in unchecked_files)
 
 
 @pytest.mark.parametrize(("target", "is_inside"), [("logs/a.log", True), ("a.log", False)])
