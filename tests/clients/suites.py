@@ -10,8 +10,17 @@ import subprocess
 import sys
 from collections import Counter
 from contextlib import contextmanager
+from functools import partial
 
-from mockcontroller.real_kafka.process import reserve_port
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.messages import (
+    DescribeGroupsRequest,
+    DescribeGroupsResponse,
+    FindCoordinatorRequest,
+    FindCoordinatorResponse,
+)
+from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.real_kafka.process import reserve_port, wait_until
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER as SINGLE_BROKER_PROPERTIES
 from tests.clients.library_suites import BUILD_DIR, FranzGo, KafkaPython
 from tests.interop.real_kafka import RealBroker, RealController
@@ -23,6 +32,8 @@ DEFAULT_PARTITION_COUNT = 4
 # kafka-python's tests assume this id and these properties.
 BROKER_ID = 0
 BROKER_PROPERTIES = {"node.id": str(BROKER_ID), "group.min.session.timeout.ms": "1000"}
+# By the key type of FindCoordinator. The last has the form of a share partition.
+COORDINATOR_KEYS = {0: "any", 1: "any", 2: f"any:{'A' * 22}:0"}
 
 
 @contextmanager
@@ -75,6 +86,31 @@ def start_kafka():
             yield broker.bootstrap
 
 
+def prepare_coordinators(server):
+    """Wait until the coordinators' topics exist, and the group coordinator has loaded.
+
+    The suites expect a cluster that has been in use. On a new one, TestShareGroupOffsetsAdmin fails on Kafka too.
+    """
+    with AdminClient(bootstrap_servers=server) as admin:
+        # A broker applies metadata in order, so the group coordinator's topic comes last.
+        for key_type, key in reversed(COORDINATOR_KEYS.items()):
+            wait_until(partial(has_coordinator, admin, key_type, key), f"a coordinator of key type {key_type}")
+        wait_until(partial(has_loaded_groups, admin), "the loading of the group coordinator")
+
+
+def has_coordinator(admin, key_type, key):
+    request = FindCoordinatorRequest(key_type=key_type, coordinator_keys=[key])
+    (coordinator,) = admin.request(request, FindCoordinatorResponse).coordinators
+    return coordinator.error_code == ErrorCode.NONE
+
+
+def has_loaded_groups(admin):
+    """Ask for so many groups that each partition of the coordinator's topic has one."""
+    request = DescribeGroupsRequest(groups=[str(number) for number in range(1_000)])
+    groups = admin.request(request, DescribeGroupsResponse).groups
+    return all(group.error_code == ErrorCode.GROUP_ID_NOT_FOUND for group in groups)
+
+
 def run_with_retries(suite, start_cluster, label):
     """Run a suite, and return the names of the tests that pass.
 
@@ -84,6 +120,7 @@ def run_with_retries(suite, start_cluster, label):
     tests = suite.TESTS
     for attempt in range(1, MAX_ATTEMPTS + 1):
         with start_cluster() as server:
+            prepare_coordinators(server)
             results |= suite.run(server, tests, BUILD_DIR / f"{label}-{attempt}.log")
         tests = [name for name, result in results.items() if result == "fail"]
         counts = ", ".join(f"{count} {result}" for result, count in Counter(results.values()).items())
