@@ -148,7 +148,7 @@ def check_changed_certificates(cluster, release, settings):
 
 
 def check_upgrade_with_mutual_tls(cluster):
-    """A listener that does not trust the run stops no upgrade, and is the only gap that the ending spells out."""
+    """A listener that does not trust the run stops no upgrade. The ending spells out only it and the voters' gap."""
     settings = {**_trust_at_apps(cluster, _make_authority(cluster, "apps")), "replica.lag.time.max.ms": "10000"}
     _boot_with_mutual_tls(cluster, dict.fromkeys((1, 2, 3), COMBINED), _make_authority(cluster, "nodes"), settings)
     for replicas in ([1, 2, 3], [2, 3, 1], [3, 1, 2]):
@@ -165,7 +165,9 @@ def check_upgrade_with_mutual_tls(cluster):
     lines = [line for line in render_text([Section("Not verified", gaps)], WIDTH) if line.startswith(" ")]
     cluster.log("\n".join(lines))
     assert lines[0] == "  - On nodes 1, 2, 3, listener APPS: it does not accept the run's certificate.", lines
-    assert len(lines) <= 5, lines
+    assert "listener CONTROLLER accepts the other voters" in lines[1], lines
+    assert len(gaps) == 3, lines
+    assert len(lines) <= 6, lines
     for event in executor.list_events("restarted"):
         assert "listeners CONTROLLER, CLIENT" in event["verified"], event
 
