@@ -75,6 +75,7 @@ FORMS = (
         command=f"{_SEEDED} {_SERIAL} tests/differential",
         defaults=_ROUNDS,
         needs=KAFKA,
+        duration="over 100 minutes on busy cores",
     ),
     Form(
         name="histories",
@@ -191,7 +192,7 @@ FORMS = (
         command="python -m tests.upgrade --seed={KAFKAPROTO_SEED} {CASES}",
         seed_options=("--seed", "--resume"),
         needs=(*KAFKA, GO, require_program("dumpcap")),
-        duration='an hour with CASES="--jobs 3"',
+        duration='3 hours on busy cores with CASES="--jobs 2"',
     ),
     Form(
         name="hosts-test",
@@ -216,6 +217,7 @@ FORMS = (
         command=f"{_ON_RELEASES} pytest -q tests/interop/test_live_clusters.py tests/interop/test_rehearsals.py",
         defaults=_RELEASES,
         needs=KAFKA,
+        duration="2 minutes on busy cores",
     ),
     Form(
         name="tools-test",
@@ -242,6 +244,7 @@ FORMS = (
         summary="the integration suites of kafka-python and franz-go, with --real-brokers, its proxy and real Kafka",
         command="python -u -m tests.clients.suites",
         needs=(*KAFKA, GO),
+        duration="9 minutes on busy cores",
     ),
     Form(
         name="failure-points",
@@ -284,6 +287,7 @@ FORMS = (
         summary="every-fault finds the released defects of three clients",
         command="python -m tests.clients.client_defects",
         needs=(*KAFKA, GO, NEW_NODE),
+        duration="8 minutes on busy cores",
     ),
     Form(
         name="services-test",
@@ -291,6 +295,7 @@ FORMS = (
         summary="the verdicts on services; SERVICES takes options, as --runs 3 --slow",
         command="python -m tests.clients.services {SERVICES}",
         needs=(*KAFKA, GO, *NODE, require_program("sqlite3")),
+        duration="156 minutes with two services at a time",
         is_timed=True,
         page="docs/reference/services.md",
     ),
@@ -300,6 +305,7 @@ FORMS = (
         summary="the verdicts on services with a database, an API or callers; DEPENDENCIES takes options",
         command="python -m tests.clients.dependencies {DEPENDENCIES}",
         needs=(*KAFKA, GO, POSTGRES, MARIADB, require_program("curl")),
+        duration="101 minutes on busy cores",
         is_timed=True,
     ),
     Form(
