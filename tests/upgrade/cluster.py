@@ -94,9 +94,18 @@ class Cluster(ExitStack):
         self.start_all()
 
     def start_all(self):
-        """Start all nodes, and wait until the controllers have registered."""
-        self.start(*self.nodes.values())
+        """Start all nodes, and wait until the controllers have registered.
+
+        Dedicated brokers start after a dynamic quorum of several controllers has committed. Otherwise a lost first
+        leadership can leave one without the voters, as docs/dev/upstream-defects.md describes.
+        """
+        nodes = list(self.nodes.values())
+        brokers = [node for node in nodes if node.roles == BROKER]
+        controller_count = len(nodes) - len(brokers)
+        late_nodes = brokers if BOOTSTRAP_SERVERS in self.settings and controller_count > 1 else []
+        self.start(*(node for node in nodes if node not in late_nodes))
         self.probe.wait_until_registered()
+        self.start(*late_nodes)
 
     def launch(self, *nodes):
         """Start the processes of these nodes, and return at once."""
