@@ -192,7 +192,7 @@ FORMS = (
         command="python -m tests.upgrade --seed={KAFKAPROTO_SEED} {CASES}",
         seed_options=("--seed", "--resume"),
         needs=(*KAFKA, GO, require_program("dumpcap")),
-        duration='3 hours on busy cores with CASES="--jobs 2"',
+        duration='over 2 hours on busy cores with CASES="--jobs 2"',
     ),
     Form(
         name="hosts-test",
