@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
+_TAR_DIRECTORY_LIST = b"D"
+"""The type of a directory in GNU tar's incremental archives. Its content is only the names in it."""
 _ZIP_END = b"PK\x05\x06"
 _ZIP64_END = b"PK\x06\x06"
 # These count from the end of their record's signature.
@@ -39,14 +41,15 @@ def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
     """Yield the members, and then raise `UnreadPartError` if the stream has more."""
     with tarfile.open(fileobj=stream, mode="r|") as archive:
         for entry in archive:
-            if entry.isfile():
-                yield Member(entry.name, archive.extractfile(entry))
-            elif entry.issym():
+            if entry.issym():
                 yield Member(entry.name, link_target=entry.linkname)
             elif entry.islnk():
                 yield _describe_hard_link(entry)
-            else:
+            elif entry.type == _TAR_DIRECTORY_LIST:
                 yield Member(entry.name)
+            else:
+                # Like tar, this takes an unknown type for a file. A directory or a device has no content.
+                yield Member(entry.name, archive.extractfile(entry))
         if not _is_tar_padding(archive.fileobj):
             raise UnreadPartError
 

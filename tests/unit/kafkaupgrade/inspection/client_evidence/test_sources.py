@@ -22,12 +22,13 @@ from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_CAP
 LOG = build_line().encode()
 
 
-def pack_tar(files, links=(), link_type=tarfile.SYMTYPE):
+def pack_tar(files, links=(), link_type=tarfile.SYMTYPE, file_types=None):
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w:gz") as archive:
         for name, content in files.items():
             member = tarfile.TarInfo(name)
             member.size = len(content)
+            member.type = (file_types or {}).get(name, tarfile.REGTYPE)
             archive.addfile(member, io.BytesIO(content))
         for name, target in links:
             link = tarfile.TarInfo(name)
@@ -115,6 +116,19 @@ def test_a_tar_archive_that_ends_early_between_members_is_not_checked(tmp_path, 
 
     assert read(tmp_path, data).is_complete
     assert not read(tmp_path, damage(data[:header], data[header:])).is_complete
+
+
+@pytest.mark.parametrize("file_type", [pytest.param(b"M", id="rest of a file in a later volume"), b"Z"])
+def test_a_tar_member_of_an_unknown_type_is_read_as_a_file(tmp_path, file_type):
+    archive = pack_tar({"a.log": LOG, "b.log": build_line("b").encode()}, file_types={"b.log": file_type})
+
+    assert list_ids(read(tmp_path, archive)) == ["app", "b"]
+
+
+def test_the_list_of_a_directory_in_an_incremental_tar_archive_is_no_file(tmp_path):
+    archive = pack_tar({"logs/": b"Ya.log\0\0", "logs/a.log": LOG}, file_types={"logs/": b"D"})
+
+    assert read(tmp_path, archive).is_complete
 
 
 def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
