@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import os
 import posixpath
+import re
 import stat
 import tarfile
 import zipfile
@@ -10,8 +12,11 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
-_TAR_DIRECTORY_LIST = b"D"
-"""The type of a directory in GNU tar's incremental archives. Its content is only the names in it."""
+_TAR_LABEL = b"V"
+_TAR_INCREMENTAL_DIRECTORY = b"D"
+_TAR_UNCHANGED_MARK = "N"
+_TAR_ACCESS_TIME = re.compile(r"^[0-7]{11}/")
+"""``tarfile`` mistakes this field of an incremental archive for the first directory of a name."""
 _ZIP_END = b"PK\x05\x06"
 _ZIP64_END = b"PK\x06\x06"
 # These count from the end of their record's signature.
@@ -34,22 +39,16 @@ class Member(NamedTuple):
     content: IO[bytes] | None = None
     """It is valid until the next member is taken."""
     link_target: str | None = None
-    """As that of a symbolic link."""
+    """The target of a symbolic link, which is relative to the link's directory."""
+    original_name: str | None = None
+    """The name under which an earlier member should have the content, as for a hard link."""
 
 
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
     """Yield the members, and then raise `UnreadPartError` if the stream has more."""
     with tarfile.open(fileobj=stream, mode="r|") as archive:
         for entry in archive:
-            if entry.issym():
-                yield Member(entry.name, link_target=entry.linkname)
-            elif entry.islnk():
-                yield _describe_hard_link(entry)
-            elif entry.type == _TAR_DIRECTORY_LIST:
-                yield Member(entry.name)
-            else:
-                # Like tar, this takes an unknown type for a file. A directory or a device has no content.
-                yield Member(entry.name, archive.extractfile(entry))
+            yield from _describe_tar_entry(entry, archive)
         if not _is_tar_padding(archive.fileobj):
             raise UnreadPartError
 
@@ -65,16 +64,33 @@ def iter_zip_members(path: Path) -> Iterator[Member]:
             raise UnreadPartError
 
 
-def _describe_hard_link(entry: tarfile.TarInfo) -> Member:
-    """Its target is the name of another member."""
-    directory = posixpath.dirname(entry.name)
-    return Member(entry.name, link_target=posixpath.relpath(f"/{entry.linkname}", f"/{directory}"))
+def _describe_tar_entry(entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Iterator[Member]:
+    name = _TAR_ACCESS_TIME.sub("", entry.name)
+    if entry.issym():
+        yield Member(name, link_target=entry.linkname)
+    elif entry.islnk():
+        yield Member(name, original_name=entry.linkname)
+    elif entry.isdir() or entry.type == _TAR_INCREMENTAL_DIRECTORY:
+        yield Member(name)
+        for file_name in _list_unchanged_files(entry, archive):
+            path = posixpath.join(name, file_name)
+            yield Member(path, original_name=path)
+    elif entry.type != _TAR_LABEL:
+        # Like tar, this takes an unknown type for a file. A device has no content.
+        yield Member(name, archive.extractfile(entry))
+
+
+def _list_unchanged_files(directory: tarfile.TarInfo, archive: tarfile.TarFile) -> list[str]:
+    """Return the files that an incremental archive lists in a directory, but leaves to an earlier archive."""
+    content = archive.extractfile(directory)
+    listing = os.fsdecode(content.read()) if content else directory.pax_headers.get("GNU.dumpdir", "")
+    return [item[1:] for item in listing.split("\0") if item.startswith(_TAR_UNCHANGED_MARK)]
 
 
 def _describe_zip_entry(entry: zipfile.ZipInfo, content: IO[bytes]) -> Member:
     unix_mode = entry.external_attr >> 16
     if stat.S_ISLNK(unix_mode):
-        # zipfile decodes the names so.
+        # The target must match a name, which zipfile decodes by this flag.
         encoding = "utf-8" if entry.flag_bits & _ZIP_UTF8_FLAG else "cp437"
         return Member(entry.filename, link_target=content.read(_MAX_LINK_BYTES).decode(encoding, "replace"))
     return Member(entry.filename) if entry.filename.endswith("/") else Member(entry.filename, content)

@@ -19,7 +19,7 @@ from pathlib import Path
 from typing import IO, Any, NamedTuple
 
 from kafkaproto.tools.runner import ToolError
-from kafkaupgrade.inspection.client_evidence.archive_links import LinkSearch
+from kafkaupgrade.inspection.client_evidence.archive_index import ArchiveIndex
 from kafkaupgrade.inspection.client_evidence.archives import (
     Member,
     UnreadPartError,
@@ -41,7 +41,8 @@ _DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
 }
 _PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"P\*M\x18": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
 """The compressions that Python cannot read as a stream. The second is the skippable frame with which pzstd begins."""
-_TAR = rb"(?s).{257}ustar"
+_TAR = rb"(?s).{257}ustar|.{148}[0-7]{6}\0 "
+"""The magic, or else the checksum field: a label, a later volume and the oldest format have no magic."""
 _ZIP = rb"PK(\x03\x04|\x05\x06)"
 COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
@@ -49,7 +50,9 @@ _DAMAGED = "it is damaged or truncated, so its end was not read"
 _UNREAD_PART = (
     "it is damaged, truncated or joined to another file, so a part was not read; if it is joined, pass each separately"
 )
-_OUTSIDE_LINK = "it is a link that leads out of the archive; pack its target instead, with tar -h or zip without -y"
+_MISSING_CONTENT = (
+    "it refers to a file that the archive lacks; pack the file itself, by tar with -h and without -g, or zip without -y"
+)
 
 
 class Source(NamedTuple):
@@ -193,12 +196,12 @@ def _run_decompressor(program: str, source: Source, path: Path | None) -> Iterat
 
 
 def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source]:
-    """Yield the files. An empty source stands for a link out of the archive, and for an empty or damaged archive."""
+    """Yield the files. An empty source stands for a missing file, and for an empty or damaged archive."""
     has_files = False
-    links = LinkSearch()
+    index = ArchiveIndex()
     try:
         for member in members:
-            links.add(member.name, member.link_target)
+            index.add(member)
             if member.content is not None:
                 has_files = True
                 yield _open_source(f"{archive.name}:{member.name}", member.content, [])
@@ -208,7 +211,7 @@ def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source
     except (*_DAMAGE_ERRORS, RuntimeError, ValueError):
         archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
 
-    for name in links.list_outside_links():
-        yield Source(f"{archive.name}:{name}", b"", io.BytesIO(), [_OUTSIDE_LINK])
+    for name in index.list_missing_names():
+        yield Source(f"{archive.name}:{name}", b"", io.BytesIO(), [_MISSING_CONTENT])
     if not has_files or archive.damage:
         yield archive._replace(head=b"", stream=io.BytesIO())

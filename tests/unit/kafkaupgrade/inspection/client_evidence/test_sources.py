@@ -118,17 +118,10 @@ def test_a_tar_archive_that_ends_early_between_members_is_not_checked(tmp_path, 
     assert not read(tmp_path, damage(data[:header], data[header:])).is_complete
 
 
-@pytest.mark.parametrize("file_type", [pytest.param(b"M", id="rest of a file in a later volume"), b"Z"])
-def test_a_tar_member_of_an_unknown_type_is_read_as_a_file(tmp_path, file_type):
-    archive = pack_tar({"a.log": LOG, "b.log": build_line("b").encode()}, file_types={"b.log": file_type})
+def test_a_tar_member_of_an_unknown_type_is_read_as_a_file(tmp_path):
+    archive = pack_tar({"a.log": LOG, "b.log": build_line("b").encode()}, file_types={"b.log": b"Z"})
 
     assert list_ids(read(tmp_path, archive)) == ["app", "b"]
-
-
-def test_the_list_of_a_directory_in_an_incremental_tar_archive_is_no_file(tmp_path):
-    archive = pack_tar({"logs/": b"Ya.log\0\0", "logs/a.log": LOG}, file_types={"logs/": b"D"})
-
-    assert read(tmp_path, archive).is_complete
 
 
 def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
@@ -168,6 +161,7 @@ def test_the_count_of_members_is_also_compared_in_zip64(tmp_path, monkeypatch):
     [
         *((target, True) for target in ("a.log", "../logs/a.log", ".", "../current", "../current/a.log")),
         *((target, False) for target in ("b.log", "../../logs/a.log", "../current/b.log", "a.log.1", "/logs/a.log")),
+        ("missing/../a.log", False),
     ],
 )
 def test_a_symbolic_link_is_checked_only_if_the_archive_has_its_target(tmp_path, pack, target, is_inside):
@@ -177,7 +171,7 @@ def test_a_symbolic_link_is_checked_only_if_the_archive_has_its_target(tmp_path,
 
     unchecked_files = [file for file in evidence.files if file.gaps]
     assert [file.name.partition(":")[2] for file in unchecked_files] == ([] if is_inside else ["./logs/a.log.1"])
-    assert all("leads out of the archive" in file.gaps[0] for file in unchecked_files)
+    assert all("a file that the archive lacks" in file.gaps[0] for file in unchecked_files)
 
 
 @pytest.mark.parametrize(("target", "is_inside"), [("logs/a.log", True), ("a.log", False)])

@@ -1,0 +1,89 @@
+"""Archives that GNU tar has packed, whose headers differ from those of ``tarfile``."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from kafkaupgrade import read_client_evidence
+from tests.interop.programs import require_program
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_line, list_ids
+
+pytestmark = pytest.mark.process
+
+
+@pytest.fixture(autouse=True)
+def enter_directory_with_logs(tmp_path, monkeypatch):
+    require_program("tar")
+    if b"GNU" not in subprocess.check_output(["tar", "--version"]):
+        pytest.skip("needs GNU tar")
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "logs").mkdir()
+    for name in ("a", "b"):
+        (tmp_path / "logs" / f"{name}.log").write_text(build_line(name))
+
+
+def pack_and_read(arguments):
+    subprocess.run(["tar", "-c", "-f", "logs.tar", *arguments.split()], check=True)
+    return read_client_evidence("logs.tar", "4.4")
+
+
+def list_unchecked_names(evidence):
+    return [file.name.partition(":")[2] for file in evidence.files if file.gaps]
+
+
+@pytest.mark.parametrize(
+    "arguments",
+    [
+        *(f"--format={name} logs" for name in ("gnu", "oldgnu", "pax", "ustar", "v7")),
+        *(f"--format={name} {option} logs" for name in ("gnu", "pax") for option in ("--label=backup", "-g snapshot")),
+        "logs logs/a.log logs/symbolic",
+        "--dereference logs",
+        "current current/a.log current/b.log logs",
+    ],
+)
+def test_an_archive_with_all_its_files_is_checked(arguments):
+    os.link("logs/a.log", "logs/hard")
+    Path("logs/symbolic").symlink_to("b.log")
+    Path("current").symlink_to("logs")
+    os.utime("logs/b.log", (1_700_000_000, 1_700_000_000))
+
+    evidence = pack_and_read(arguments)
+
+    assert list_ids(evidence) == ["a", "b"]
+    assert evidence.is_complete
+
+
+@pytest.mark.parametrize("tar_format", ["gnu", "pax"])
+def test_a_file_that_an_incremental_archive_only_lists_is_not_checked(tar_format):
+    arguments = f"--format={tar_format} -g snapshot logs"
+    assert pack_and_read(arguments).is_complete
+
+    evidence = pack_and_read(arguments)
+
+    assert {"logs/a.log", "logs/b.log"} <= set(list_unchecked_names(evidence))
+
+
+def test_the_files_of_a_later_volume_are_read(tmp_path):
+    (tmp_path / "logs" / "a.log").write_text(build_line("a") * (30_000 // len(build_line("a"))))
+    pack_and_read("--multi-volume --tape-length=20 -f later.tar logs/a.log logs/b.log")
+
+    assert list_ids(read_client_evidence("later.tar", "4.4")) == ["a", "b"]
+
+
+@pytest.mark.parametrize("order", ["logs -C other logs", "-C other logs -C .. logs"])
+def test_a_link_does_not_hide_another_of_its_name(order):
+    Path("other/logs").mkdir(parents=True)
+    Path("logs/current").symlink_to("../missing.log")
+    Path("other/logs/current").symlink_to("a.log")
+
+    assert list_unchecked_names(pack_and_read(order)) == ["logs/current"]
+
+
+def test_a_hard_link_to_a_symbolic_link_is_followed_from_its_own_directory():
+    Path("other").mkdir()
+    Path("logs/current").symlink_to("a.log")
+    os.link("logs/current", "other/current", follow_symlinks=False)
+
+    assert list_unchecked_names(pack_and_read("logs other")) == ["other/current"]
