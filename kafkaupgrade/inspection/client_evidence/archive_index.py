@@ -20,6 +20,7 @@ class ArchiveIndex:
         # A list, since two members may have one name.
         self._links: list[tuple[str, str]] = []
         self._names_without_original: list[str] = []
+        self._listed_names: list[str] = []
 
     def add(self, member: Member) -> None:
         """Note the next member."""
@@ -34,12 +35,19 @@ class ArchiveIndex:
         path = _parse_name(member.name)
         # Not every archive lists its directories.
         self._paths.update([path, *path.parents])
-        if target is not None:
+        self._listed_names.extend(member.listed_names)
+        if target is None:
+            self._targets.pop(path, None)
+        else:
             self._targets[path] = target
             self._links.append((member.name, target))
 
     def list_missing_names(self) -> list[str]:
-        """Return the names of the members that refer to something outside the archive."""
+        """Return the names that a directory lists, but that no member has."""
+        return [name for name in dict.fromkeys(self._listed_names) if _parse_name(name) not in self._paths]
+
+    def list_outside_links(self) -> list[str]:
+        """Return the names of the links that lead to no member."""
         outside_names = [name for name, target in self._links if not self._has_path(_parse_name(name).parent / target)]
         return list(dict.fromkeys([*self._names_without_original, *outside_names]))
 

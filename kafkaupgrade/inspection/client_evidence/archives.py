@@ -12,9 +12,12 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
+_TAR_MAGIC = re.compile(rb"(?s).{257}ustar")
 _TAR_LABEL = b"V"
+_TAR_CONTINUED_FILE = b"M"
 _TAR_INCREMENTAL_DIRECTORY = b"D"
-_TAR_UNCHANGED_MARK = "N"
+_TAR_LISTING_MARKS = ("Y", "N", "D")
+"""A packed file, an entry that was left out, and a directory. The other marks describe renames."""
 _TAR_ACCESS_TIME = re.compile(r"^[0-7]{11}/")
 """``tarfile`` mistakes this field of an incremental archive for the first directory of a name."""
 _ZIP_END = b"PK\x05\x06"
@@ -29,7 +32,7 @@ _MAX_LINK_BYTES = 4_096
 
 
 class UnreadPartError(Exception):
-    """The file has content besides the members that were listed."""
+    """The archive has content besides the members that were listed."""
 
 
 class Member(NamedTuple):
@@ -42,14 +45,31 @@ class Member(NamedTuple):
     """The target of a symbolic link, which is relative to the link's directory."""
     original_name: str | None = None
     """The name under which an earlier member should have the content, as for a hard link."""
+    listed_names: tuple[str, ...] = ()
+    """The entries that a directory had, if the archive records them."""
+
+
+def is_tar_header(head: bytes) -> bool:
+    """Return whether it has the magic or a valid checksum. A label, a later volume and the format v7 have no magic."""
+    try:
+        tarfile.TarInfo.frombuf(head, "utf-8", "replace")
+    except tarfile.HeaderError:
+        return bool(_TAR_MAGIC.match(head))
+    return True
 
 
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
-    """Yield the members, and then raise `UnreadPartError` if the stream has more."""
+    """Yield the members, and then raise `UnreadPartError` if the stream has more, or continues another volume."""
     with tarfile.open(fileobj=stream, mode="r|") as archive:
+        is_incremental = False
+        is_continued = False
         for entry in archive:
-            yield from _describe_tar_entry(entry, archive)
-        if not _is_tar_padding(archive.fileobj):
+            is_incremental |= entry.type == _TAR_INCREMENTAL_DIRECTORY
+            is_continued |= entry.type == _TAR_CONTINUED_FILE or "GNU.volume.offset" in entry.pax_headers
+            if entry.type != _TAR_LABEL:
+                name = _TAR_ACCESS_TIME.sub("", entry.name) if is_incremental else entry.name
+                yield _describe_tar_entry(name, entry, archive)
+        if is_continued or not _is_tar_padding(archive.fileobj):
             raise UnreadPartError
 
 
@@ -64,27 +84,20 @@ def iter_zip_members(path: Path) -> Iterator[Member]:
             raise UnreadPartError
 
 
-def _describe_tar_entry(entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Iterator[Member]:
-    name = _TAR_ACCESS_TIME.sub("", entry.name)
+def _describe_tar_entry(name: str, entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Member:
     if entry.issym():
-        yield Member(name, link_target=entry.linkname)
-    elif entry.islnk():
-        yield Member(name, original_name=entry.linkname)
-    elif entry.isdir() or entry.type == _TAR_INCREMENTAL_DIRECTORY:
-        yield Member(name)
-        for file_name in _list_unchanged_files(entry, archive):
-            path = posixpath.join(name, file_name)
-            yield Member(path, original_name=path)
-    elif entry.type != _TAR_LABEL:
-        # Like tar, this takes an unknown type for a file. A device has no content.
-        yield Member(name, archive.extractfile(entry))
+        return Member(name, link_target=entry.linkname)
+    if entry.islnk():
+        return Member(name, original_name=entry.linkname)
 
+    # Like tar, this takes an unknown type for a file. A device has no content.
+    content = archive.extractfile(entry)
+    if not entry.isdir() and entry.type != _TAR_INCREMENTAL_DIRECTORY:
+        return Member(name, content)
 
-def _list_unchanged_files(directory: tarfile.TarInfo, archive: tarfile.TarFile) -> list[str]:
-    """Return the files that an incremental archive lists in a directory, but leaves to an earlier archive."""
-    content = archive.extractfile(directory)
-    listing = os.fsdecode(content.read()) if content else directory.pax_headers.get("GNU.dumpdir", "")
-    return [item[1:] for item in listing.split("\0") if item.startswith(_TAR_UNCHANGED_MARK)]
+    listing = os.fsdecode(content.read()) if content else entry.pax_headers.get("GNU.dumpdir", "")
+    items = [item for item in listing.split("\0") if item.startswith(_TAR_LISTING_MARKS)]
+    return Member(name, listed_names=tuple(posixpath.join(name, item[1:]) for item in items))
 
 
 def _describe_zip_entry(entry: zipfile.ZipInfo, content: IO[bytes]) -> Member:

@@ -23,6 +23,7 @@ from kafkaupgrade.inspection.client_evidence.archive_index import ArchiveIndex
 from kafkaupgrade.inspection.client_evidence.archives import (
     Member,
     UnreadPartError,
+    is_tar_header,
     iter_tar_members,
     iter_zip_members,
 )
@@ -41,8 +42,6 @@ _DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
 }
 _PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"P\*M\x18": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
 """The compressions that Python cannot read as a stream. The second is the skippable frame with which pzstd begins."""
-_TAR = rb"(?s).{257}ustar|.{148}[0-7]{6}\0 "
-"""The magic, or else the checksum field: a label, a later volume and the oldest format have no magic."""
 _ZIP = rb"PK(\x03\x04|\x05\x06)"
 COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
@@ -50,9 +49,8 @@ _DAMAGED = "it is damaged or truncated, so its end was not read"
 _UNREAD_PART = (
     "it is damaged, truncated or joined to another file, so a part was not read; if it is joined, pass each separately"
 )
-_MISSING_CONTENT = (
-    "it refers to a file that the archive lacks; pack the file itself, by tar with -h and without -g, or zip without -y"
-)
+_OUTSIDE_LINK = "it is a link that leads out of the archive; pack its target instead, with tar -h or zip without -y"
+_ONLY_LISTED = "the incremental archive lists it, but does not contain it; pack the logs without -g"
 
 
 class Source(NamedTuple):
@@ -160,7 +158,7 @@ def _open_contents(source: Source, path: Path | None) -> Iterator[Source] | None
     for magic, program in _PROGRAMS.items():
         if re.match(magic, source.head):
             return _run_decompressor(program, source, path)
-    if re.match(_TAR, source.head):
+    if is_tar_header(source.head):
         return _open_members(source, iter_tar_members(source.stream))
     if re.match(_ZIP, source.head):
         if path is None:
@@ -211,7 +209,8 @@ def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source
     except (*_DAMAGE_ERRORS, RuntimeError, ValueError):
         archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
 
-    for name in index.list_missing_names():
-        yield Source(f"{archive.name}:{name}", b"", io.BytesIO(), [_MISSING_CONTENT])
+    for names, reason in ((index.list_outside_links(), _OUTSIDE_LINK), (index.list_missing_names(), _ONLY_LISTED)):
+        for name in names:
+            yield Source(f"{archive.name}:{name}", b"", io.BytesIO(), [reason])
     if not has_files or archive.damage:
         yield archive._replace(head=b"", stream=io.BytesIO())

@@ -47,6 +47,7 @@ def test_an_archive_with_all_its_files_is_checked(arguments):
     os.link("logs/a.log", "logs/hard")
     Path("logs/symbolic").symlink_to("b.log")
     Path("current").symlink_to("logs")
+    # An incremental header has the access time, which must not separate a link from its target.
     os.utime("logs/b.log", (1_700_000_000, 1_700_000_000))
 
     evidence = pack_and_read(arguments)
@@ -65,11 +66,31 @@ def test_a_file_that_an_incremental_archive_only_lists_is_not_checked(tar_format
     assert {"logs/a.log", "logs/b.log"} <= set(list_unchecked_names(evidence))
 
 
-def test_the_files_of_a_later_volume_are_read(tmp_path):
-    (tmp_path / "logs" / "a.log").write_text(build_line("a") * (30_000 // len(build_line("a"))))
-    pack_and_read("--multi-volume --tape-length=20 -f later.tar logs/a.log logs/b.log")
+def test_a_file_that_was_deleted_from_an_incremental_archive_is_not_checked():
+    pack_and_read("-g snapshot logs")
+    subprocess.run(["tar", "--delete", "-f", "logs.tar", "logs/b.log"], check=True)
 
-    assert list_ids(read_client_evidence("later.tar", "4.4")) == ["a", "b"]
+    assert list_unchecked_names(read_client_evidence("logs.tar", "4.4")) == ["logs/b.log"]
+
+
+@pytest.mark.parametrize("tar_format", ["gnu", "pax"])
+def test_a_later_volume_is_read_but_not_checked(tar_format):
+    # The volumes then split the log between two lines, which leaves no other trace.
+    line = build_line("a" * (1 + -len(build_line("a")) % 512))
+    Path("logs/a.log").write_text(line * (30_000 // len(line)))
+    pack_and_read(f"--format={tar_format} --multi-volume --tape-length=20 -f later.tar logs/a.log logs/b.log")
+
+    evidence = read_client_evidence("later.tar", "4.4")
+
+    assert "b" in list_ids(evidence)
+    assert "" in list_unchecked_names(evidence)
+
+
+def test_a_directory_keeps_a_name_that_looks_like_an_access_time():
+    os.link("logs/a.log", "logs/hard")
+    Path("logs").rename("20260304050")
+
+    assert pack_and_read("20260304050").is_complete
 
 
 @pytest.mark.parametrize("order", ["logs -C other logs", "-C other logs -C .. logs"])

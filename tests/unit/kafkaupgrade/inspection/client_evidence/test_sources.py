@@ -124,6 +124,10 @@ def test_a_tar_member_of_an_unknown_type_is_read_as_a_file(tmp_path):
     assert list_ids(read(tmp_path, archive)) == ["app", "b"]
 
 
+def test_a_file_is_no_tar_archive_merely_for_digits_in_place_of_the_checksum(tmp_path):
+    assert "damaged" not in read(tmp_path, b"x" * 148 + b"104523\0 " + b"x" * 1_000).files[0].gaps[0]
+
+
 def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
     archive = pack_zip({"a.log": LOG})
 
@@ -171,7 +175,7 @@ def test_a_symbolic_link_is_checked_only_if_the_archive_has_its_target(tmp_path,
 
     unchecked_files = [file for file in evidence.files if file.gaps]
     assert [file.name.partition(":")[2] for file in unchecked_files] == ([] if is_inside else ["./logs/a.log.1"])
-    assert all("a file that the archive lacks" in file.gaps[0] for file in unchecked_files)
+    assert all("leads out of the archive" in file.gaps[0] for file in unchecked_files)
 
 
 @pytest.mark.parametrize(("target", "is_inside"), [("logs/a.log", True), ("a.log", False)])
