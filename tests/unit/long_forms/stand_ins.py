@@ -57,6 +57,7 @@ TABLE = (
     define_form("blocking", "slow"),
     define_form("last", "slow"),
     define_form("divided", "parts"),
+    Form(name="by-file", area="files", summary="a stand-in", command="python -m scripts.long_forms.pytest_parts suite"),
     define_form("writing", "pages", page="page.md"),
 )
 
@@ -68,7 +69,7 @@ class Project:
         self.root = root
         self.state = State(root / "build/long")
         (root / "build").mkdir()
-        (root / ".gitignore").write_text("/build/\n")
+        (root / ".gitignore").write_text("/build/\n__pycache__/\n")
         (root / "page.md").write_text("results\n")
         (root / "program.py").write_text(PROGRAM)
         self.git("init")

@@ -8,6 +8,16 @@ from scripts.long_forms.table import FORMS
 
 PARTS = ("first", "blocking", "last")
 ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
+TEST_FILE = """
+import runpy, sys
+
+def test_program_passes():
+    sys.argv[1:] = ["{name}", "1"]
+    try:
+        runpy.run_path("program.py")
+    except SystemExit as ending:
+        assert ending.code == 0
+"""
 
 
 def count_calls(project):
@@ -32,6 +42,20 @@ def test_part_that_failed_before_the_interruption_still_fails_the_form(project):
 
     assert len(project.list_seeds("failing")) == 1
     assert "a wrong verdict" in output
+
+
+def test_form_of_test_files_resumes_at_the_interrupted_file_and_keeps_a_failure(project):
+    (project.root / "suite").mkdir()
+    for number, name in enumerate(("failing", "blocking", "last")):
+        (project.root / f"suite/test_{number}.py").write_text(TEST_FILE.format(name=name))
+    project.interrupt("NAME=by-file")
+    assert (project.root / "build/cleaned").exists()
+
+    output = project.run("NAME=by-file", exit_code=1)
+
+    assert [len(project.list_seeds(name)) for name in ("failing", "blocking", "last")] == [1, 2, 1]
+    assert output.count("pytest ended with exit code") == 1
+    assert "suite/test_0.py: pytest ended with exit code 1" in output
 
 
 def test_interrupted_part_keeps_the_problems_that_it_had_found(project, monkeypatch):

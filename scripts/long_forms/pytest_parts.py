@@ -1,0 +1,41 @@
+"""Runs each test file of a directory as a part, so that an interrupted form resumes at that file."""
+
+from __future__ import annotations
+
+import argparse
+import subprocess
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+
+from scripts.long_forms.parts import run_part
+
+
+def check_file(path: Path) -> Iterator[str]:
+    """Run the tests of a file, and yield a problem unless they pass."""
+    process = subprocess.Popen([sys.executable, "-m", "pytest", "-q", "-s", path])
+    try:
+        exit_code = process.wait()
+    finally:
+        # Ctrl-C has reached pytest too, which needs time to stop its nodes.
+        process.wait()
+    if exit_code:
+        yield f"{path}: pytest ended with exit code {exit_code}"
+
+
+def main() -> None:
+    """Run all files, also after one has failed."""
+    parser = argparse.ArgumentParser(prog="python -m scripts.long_forms.pytest_parts", description=__doc__)
+    parser.add_argument("directory", type=Path)
+    directory = parser.parse_args().directory
+    paths = sorted(directory.rglob("test_*.py"))
+    if not paths:
+        parser.error(f"{directory}: has no test files")
+
+    problems = [problem for path in paths for problem in run_part(str(path), check_file, path)]
+    if problems:
+        raise SystemExit("\n".join(problems))
+
+
+if __name__ == "__main__":
+    main()
