@@ -8,6 +8,7 @@ import pytest
 
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
+from tests.clients.public_bugs.catalog import BUGS
 from tests.clients.services.catalog import SERVICES
 from tests.interop.programs import require_program
 from tests.interop.real_kafka import RealCombined
@@ -31,6 +32,14 @@ def run_program(*command, environment=None):
     return result.stdout.splitlines()
 
 
+def run_with_packages(program, node, service, directory):
+    """Return the lines that a reproduction prints with the Python packages of a service."""
+    packages = directory / "packages"
+    install_python_packages(packages, service.program.packages)
+    command = [sys.executable, program, "--bootstrap-server", node.bootstrap_server]
+    return run_program(*command, environment={**os.environ, "PYTHONPATH": str(packages)})
+
+
 def test_java_producer_hangs_after_aborted_offsets(node):
     command = [node.tools.java, "-cp", node.tools.distribution.classpath, "AbortedOffsetsHang.java"]
 
@@ -44,13 +53,18 @@ def test_confluent_kafka_stalls_after_a_rejected_offset_fetch(node):
 
 def test_bytewax_succeeds_despite_a_rejected_write(node, tmp_path):
     (service,) = (service for service in SERVICES if service.name == "bytewax")
-    packages = tmp_path / "packages"
-    install_python_packages(packages, service.program.packages)
-    command = [sys.executable, "bytewax_rejected_write.py", "--bootstrap-server", node.bootstrap_server]
 
-    lines = run_program(*command, environment={**os.environ, "PYTHONPATH": str(packages)})
+    lines = run_with_packages("bytewax_rejected_write.py", node, service, tmp_path)
 
     assert lines == ["the dataflow has succeeded, and stored 2 of 3 records"]
+
+
+def test_faust_commits_past_an_unacknowledged_first_record(node, tmp_path):
+    (bug,) = (bug for bug in BUGS if bug.name == "faust-315")
+
+    lines = run_with_packages("faust_skipped_record.py", node, bug.services[0], tmp_path)
+
+    assert lines == ["offset 0 is not acknowledged, and the committed offset is 3"]
 
 
 @pytest.mark.parametrize(("manifest", "is_fetched"), [("defects.mod", "false"), ("go.mod", "true")])

@@ -28,8 +28,8 @@ REVIEWS: Mapping[str, Review] = {
     "faust-315": Review(
         "rejected-*@Produce#*",
         repair_passes=False,
-        note="With the report's workaround, a commit passes the five records before a bad one."
-        " That has not been reproduced on plain Kafka, where the service only stalled.",
+        note="With the report's workaround, it still loses records, by"
+        " [another defect of Faust](../dev/upstream-defects.md#a-skipped-record-in-faust).",
     ),
     "lago-499": Review("outage@Dependency#*"),
     "kafka-python-3106": Review(

@@ -1,0 +1,58 @@
+"""Shows whether Faust commits past a partition's first record, which its agent has not acknowledged.
+
+It needs only Faust, confluent-kafka and a plaintext Kafka node, so that it can go into a bug report.
+It leaves a topic and a group with a random name.
+"""
+
+import argparse
+import asyncio
+import tempfile
+import uuid
+
+import faust
+from confluent_kafka import Consumer, Producer, TopicPartition
+
+RECORD_COUNT = 3
+TIMEOUT_S = 120
+
+
+async def acknowledge_later_records(bootstrap_server: str, name: str, directory: str) -> None:
+    app = faust.App(name, broker=f"kafka://{bootstrap_server}", datadir=directory, web_enabled=False)
+    is_done = asyncio.Event()
+
+    @app.agent(app.topic(name))
+    async def process(stream: faust.StreamT) -> None:
+        async for (event,) in stream.noack().noack_take(1, 1):
+            if event.message.offset > 0:
+                await stream.ack(event)
+            if event.message.offset == RECORD_COUNT - 1:
+                is_done.set()
+
+    await app.start()
+    try:
+        await asyncio.wait_for(is_done.wait(), TIMEOUT_S)
+        await app.commit(None)
+    finally:
+        await app.stop()
+
+
+def reproduce(bootstrap_server: str) -> None:
+    name = f"skipped-record-{uuid.uuid4()}"
+    producer = Producer({"bootstrap.servers": bootstrap_server})
+    for number in range(RECORD_COUNT):
+        producer.produce(name, str(number), partition=0)
+    producer.flush()
+
+    with tempfile.TemporaryDirectory() as directory:
+        asyncio.run(acknowledge_later_records(bootstrap_server, name, directory))
+
+    consumer = Consumer({"bootstrap.servers": bootstrap_server, "group.id": name})
+    (partition,) = consumer.committed([TopicPartition(name, 0)], TIMEOUT_S)
+    consumer.close()
+    print(f"offset 0 is not acknowledged, and the committed offset is {partition.offset}")
+
+
+if __name__ == "__main__":
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--bootstrap-server", required=True)
+    reproduce(parser.parse_args().bootstrap_server)
