@@ -92,6 +92,7 @@ FORMS = (
         summary="TLS handshakes that stall, abort or are invalid, alongside valid clients",
         command="python -m tests.soak.handshakes --count {COUNT} --seed={KAFKAPROTO_SEED}",
         defaults={"COUNT": "10000"},
+        duration="2 minutes",
         is_timed=True,
     ),
     Form(
@@ -127,6 +128,7 @@ FORMS = (
         command="python -m tests.soak.following --rounds {ROUNDS} --seed={KAFKAPROTO_SEED}",
         defaults=_ROUNDS,
         needs=KAFKA,
+        duration="1 minute",
         is_timed=True,
     ),
     Form(
@@ -135,6 +137,7 @@ FORMS = (
         summary="real nodes of each release at the mock and at a real controller; NODES takes options, as --rounds 3",
         command="python -m tests.soak.nodes {NODES}",
         needs=(LINUX, *KAFKA),
+        duration="5 minutes",
         is_timed=True,
     ),
     Form(
@@ -192,7 +195,7 @@ FORMS = (
         command="python -m tests.upgrade --seed={KAFKAPROTO_SEED} {CASES}",
         seed_options=("--seed", "--resume"),
         needs=(*KAFKA, GO, require_program("dumpcap")),
-        duration='over 2 hours on busy cores with CASES="--jobs 2"',
+        duration='3 hours on busy cores with CASES="--jobs 2"',
     ),
     Form(
         name="hosts-test",
@@ -279,7 +282,7 @@ FORMS = (
         summary="all default cases on a correct relay, also on a busy machine, and on the defect of each situation",
         command="python -m tests.clients.correct_relay",
         needs=KAFKA,
-        duration="83 minutes on busy cores",
+        duration="63 to 83 minutes on busy cores",
     ),
     Form(
         name="client-defects-test",
@@ -314,6 +317,7 @@ FORMS = (
         summary="how many of ten public bugs the default cases find",
         command="python -m tests.clients.public_bugs",
         needs=(*KAFKA, GO, *NODE, MARIADB),
+        duration="74 minutes on busy cores",
         is_timed=True,
         page="docs/reference/public-bugs.md",
     ),
@@ -323,6 +327,7 @@ FORMS = (
         summary="the quick tests on the lowest declared versions of the dependencies; TESTS takes paths or options",
         command="make lowest-test TESTS={TESTS}",
         needs=KAFKA,
+        duration="22 minutes on busy cores",
     ),
     Form(
         name="bench",
