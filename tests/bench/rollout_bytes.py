@@ -5,12 +5,20 @@ options, so the longer watch of the probe counts too. A tenth of the partitions 
 """
 
 import tempfile
-from contextlib import ExitStack
+from contextlib import contextmanager
 from pathlib import Path
 from unittest import mock
 
 from kafkaproto.client.connect import open_stream
 from kafkaupgrade import Goal, RunOptions, apply_plan
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.rollout.loop import run
+from kafkaupgrade.rollout.verification import check_table
+from kafkaupgrade.rollout.verification.coordinator_check import CoordinatorCheck
+from kafkaupgrade.rollout.verification.data_check import DataCheck
+from kafkaupgrade.rollout.verification.first_offset_check import FirstOffsetCheck
+from kafkaupgrade.rollout.verification.leadership import LeadershipCheck
+from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
 from mockcontroller import running_cluster
 from tests.bench.rows import Row
 from tests.bench.targets import Target
@@ -21,23 +29,25 @@ _BASELINE = "the run without the service checks"
 _WITH_LOG = "bytes with the metadata log"
 _WITHOUT_LOG = "bytes through brokers alone"
 TARGETS = tuple(Target.limit_ratio(PART, case, against=_BASELINE, must=2) for case in (_WITH_LOG, _WITHOUT_LOG))
-_CHECKS = {
-    "loop.restarts.record_listeners": lambda *_: {},
-    "loop.restarts.record_broker": lambda *arguments: arguments[-1],
-    "checks.coordinator_check.CoordinatorCheck.run": lambda *_: None,
-    "loop.run.find_imbalance": lambda *_: None,
-}
-"""What the baseline has in place of each check."""
+_SERVICE_CHECKS = (DataCheck, FirstOffsetCheck, ListenerCheck, LeadershipCheck, CoordinatorCheck)
 
 
 def measure_rows():
     for case in (_WITH_LOG, _WITHOUT_LOG):
-        with ExitStack() as stack:
-            for name, function in _CHECKS.items():
-                stack.enter_context(mock.patch(f"kafkaupgrade.rollout.{name}", side_effect=function))
+        with _omit_service_checks():
             baseline_mb = _measure_received_mb(reads_log=case == _WITH_LOG)
         received_mb = _measure_received_mb(reads_log=case == _WITH_LOG)
         yield Row(f"apply, {case}", "MB", received_mb, baseline_mb, against=_BASELINE, case=case, operation=PART)
+
+
+@contextmanager
+def _omit_service_checks():
+    other_checks = [check for check in check_table.CHECKS if check not in _SERVICE_CHECKS]
+    with (
+        mock.patch.object(check_table, "CHECKS", other_checks),
+        mock.patch.object(run, "find_imbalance", return_value=Unknown("the baseline omits it")),
+    ):
+        yield
 
 
 def _give_each_partition_a_record(response):
