@@ -101,7 +101,9 @@ class BrokerSessions:
         """
         self._clear_if_leader_changed(leader_epoch=epoch)
         key = (broker.broker_id, broker.epoch)
-        if not broker.fenced and key not in self._sessions and not self._is_absent(broker):
+        # A running mock broker renews no session. An old one would fence it as soon as it is killed.
+        sends_heartbeats = not self._is_absent(broker) and not self._never_expires(broker)
+        if not broker.fenced and key not in self._sessions and sends_heartbeats:
             self._sessions[key] = Session(trio.current_time())
         return self._sessions.get(key)
 
@@ -115,8 +117,9 @@ class BrokerSessions:
         return min(offsets, default=float("inf"))
 
     def list_absent(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
-        """Return the unfenced brokers that have no session."""
-        return [broker for broker in brokers.values() if not broker.fenced and self.get_or_start(broker, epoch) is None]
+        """Return the unfenced brokers that need a session, but have none."""
+        unfenced = (broker for broker in brokers.values() if not broker.fenced and not self._never_expires(broker))
+        return [broker for broker in unfenced if self.get_or_start(broker, epoch) is None]
 
     def list_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
         """Return the brokers whose sessions have expired. With ``includes_fenced``, they may be fenced already."""

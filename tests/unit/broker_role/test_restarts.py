@@ -1,9 +1,11 @@
-"""What a mock broker shows after a start: a new epoch, and the state of its log directory."""
+"""What a mock broker shows after a kill and a start: its fencing, a new epoch, and the state of its log directory."""
 
 import pytest
+import trio
 
 from kafkaupgrade import inspect_cluster, wait_until_passed
 from kafkaupgrade.gates import check_health
+from mockcontroller import arunning_cluster
 from tests.unit.control.harness import control_port
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import running_combined_cluster, shorten_waits
 
@@ -22,6 +24,20 @@ def restart(cluster, **options):
     result = wait_until_passed(check_health, wait_s=30, bootstrap_controllers=cluster.bootstrap)
     assert result.outcome == "passed"
     return result.situation.facts.brokers[2]
+
+
+@pytest.mark.parametrize("uptime_s", [0, 400], ids=["at once", "after the periodic elections"])
+async def test_a_killed_broker_is_fenced_after_a_whole_session(uptime_s, autojump_clock):
+    async with arunning_cluster(nodes="1=4.4,2=4.4,3=4.4", broker_listen="127.0.0.1:0", topic="orders:3:3") as cluster:
+        state = cluster.cluster.nodes[1].controller.state
+        await trio.sleep(uptime_s)
+
+        await cluster.kill(2)
+
+        await trio.sleep(8.9)
+        assert not state.committed.brokers[2].fenced
+        await trio.sleep(0.2)
+        assert state.committed.brokers[2].fenced
 
 
 def test_each_start_gives_a_new_epoch_and_only_a_new_directory_a_new_id(cluster):
