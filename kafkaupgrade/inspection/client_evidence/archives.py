@@ -66,7 +66,8 @@ def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
         for entry in archive:
             is_incremental |= entry.type == _TAR_INCREMENTAL_DIRECTORY
             is_continued |= entry.type == _TAR_CONTINUED_FILE or "GNU.volume.offset" in entry.pax_headers
-            if entry.type != _TAR_LABEL:
+            # A label with content could be a log whose type is damaged.
+            if entry.type != _TAR_LABEL or entry.size:
                 name = _TAR_ACCESS_TIME.sub("", entry.name) if is_incremental else entry.name
                 yield _describe_tar_entry(name, entry, archive)
         if is_continued or not _is_tar_padding(archive.fileobj):

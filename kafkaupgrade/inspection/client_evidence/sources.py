@@ -47,7 +47,8 @@ COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
 _UNREAD_PART = (
-    "it is damaged, truncated or joined to another file, so a part was not read; if it is joined, pass each separately"
+    "it is damaged, truncated, a later volume or joined to another file, so a part was not read; "
+    "unpack volumes first, and pass joined files separately"
 )
 _OUTSIDE_LINK = "it is a link that leads out of the archive; pack its target instead, with tar -h or zip without -y"
 _ONLY_LISTED = "the incremental archive lists it, but does not contain it; pack the logs without -g"

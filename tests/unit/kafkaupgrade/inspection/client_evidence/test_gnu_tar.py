@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from kafkaupgrade import read_client_evidence
-from tests.interop.programs import require_program
+from tests.interop.programs import require_program, skip_without
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_line, list_ids
 
 pytestmark = pytest.mark.process
@@ -17,7 +17,7 @@ pytestmark = pytest.mark.process
 def enter_directory_with_logs(tmp_path, monkeypatch):
     require_program("tar")
     if b"GNU" not in subprocess.check_output(["tar", "--version"]):
-        pytest.skip("needs GNU tar")
+        skip_without("GNU tar")
     monkeypatch.chdir(tmp_path)
     (tmp_path / "logs").mkdir()
     for name in ("a", "b"):
@@ -83,7 +83,8 @@ def test_a_later_volume_is_read_but_not_checked(tar_format):
     evidence = read_client_evidence("later.tar", "4.4")
 
     assert "b" in list_ids(evidence)
-    assert "" in list_unchecked_names(evidence)
+    (archive,) = (file for file in evidence.files if file.name == "later.tar")
+    assert "a later volume" in archive.gaps[0]
 
 
 def test_a_directory_keeps_a_name_that_looks_like_an_access_time():

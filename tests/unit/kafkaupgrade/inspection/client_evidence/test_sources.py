@@ -118,8 +118,9 @@ def test_a_tar_archive_that_ends_early_between_members_is_not_checked(tmp_path, 
     assert not read(tmp_path, damage(data[:header], data[header:])).is_complete
 
 
-def test_a_tar_member_of_an_unknown_type_is_read_as_a_file(tmp_path):
-    archive = pack_tar({"a.log": LOG, "b.log": build_line("b").encode()}, file_types={"b.log": b"Z"})
+@pytest.mark.parametrize("file_type", [b"Z", b"V"], ids=["unknown", "label"])
+def test_a_tar_member_with_content_is_read_as_a_file_despite_its_type(tmp_path, file_type):
+    archive = pack_tar({"a.log": LOG, "b.log": build_line("b").encode()}, file_types={"b.log": file_type})
 
     assert list_ids(read(tmp_path, archive)) == ["app", "b"]
 
