@@ -3,18 +3,26 @@
 from __future__ import annotations
 
 import argparse
+import os
 import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+from scripts.long_forms import failure_pipe
 from scripts.long_forms.parts import run_part
 
 
 def check_file(path: Path) -> Iterator[str]:
-    """Run the tests of a file, and yield a problem unless they pass."""
-    process = subprocess.Popen([sys.executable, "-m", "pytest", "-q", "-s", path])
+    """Run the tests of a file, and yield each failure when it happens, so that an interruption does not lose it."""
+    reader, writer = os.pipe()
+    options = ["-q", "-s", "-p", failure_pipe.__name__, f"{failure_pipe.OPTION}={writer}"]
+    process = subprocess.Popen([sys.executable, "-m", "pytest", *options, path], pass_fds=[writer])
+    os.close(writer)
     try:
+        with os.fdopen(reader, encoding="utf-8") as test_ids:
+            for test_id in test_ids:
+                yield f"{test_id.rstrip()}: failed"
         exit_code = process.wait()
     finally:
         # Ctrl-C has reached pytest too, which needs time to stop its nodes.

@@ -11,7 +11,7 @@ ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
 TEST_FILE = """
 import runpy, sys
 
-def test_program_passes():
+def test_{name}():
     sys.argv[1:] = ["{name}", "1"]
     try:
         runpy.run_path("program.py")
@@ -56,6 +56,18 @@ def test_form_of_test_files_resumes_at_the_interrupted_file_and_keeps_a_failure(
     assert [len(project.list_seeds(name)) for name in ("failing", "blocking", "last")] == [1, 2, 1]
     assert output.count("pytest ended with exit code") == 1
     assert "suite/test_0.py: pytest ended with exit code 1" in output
+
+
+def test_interrupted_file_keeps_a_failure_that_does_not_recur(project):
+    intermittent_test = "import os\ndef test_intermittent():\n    assert not os.path.exists('build/block')\n"
+    (project.root / "suite").mkdir()
+    (project.root / "suite/test_0.py").write_text(intermittent_test + TEST_FILE.format(name="blocking"))
+    project.interrupt("NAME=by-file")
+
+    output = project.run("NAME=by-file", exit_code=1)
+
+    assert "2 passed" in output
+    assert "suite/test_0.py::test_intermittent: failed" in output
 
 
 def test_interrupted_part_keeps_the_problems_that_it_had_found(project, monkeypatch):
