@@ -59,12 +59,16 @@ def test_bytewax_succeeds_despite_a_rejected_write(node, tmp_path):
     assert lines == ["the dataflow has succeeded, and stored 2 of 3 records"]
 
 
-def test_faust_commits_past_an_unacknowledged_first_record(node, tmp_path):
+def test_faust_commits_past_unacknowledged_first_records_and_a_single_later_one(node, tmp_path):
     (bug,) = (bug for bug in BUGS if bug.name == "faust-315")
 
     lines = run_with_packages("faust_skipped_record.py", node, bug.services[0], tmp_path)
 
-    assert lines == ["offset 0 is not acknowledged, and the committed offset is 3"]
+    assert lines == [
+        "not acknowledged: [0, 1], committed offset: 4",
+        "not acknowledged: [1], committed offset: 4",
+        "not acknowledged: [1, 2], committed offset: 1",
+    ]
 
 
 @pytest.mark.parametrize(("manifest", "is_fetched"), [("defects.mod", "false"), ("go.mod", "true")])
