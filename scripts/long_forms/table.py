@@ -336,6 +336,7 @@ FORMS = (
         command="make bench BENCH={BENCH} FIGURES={FIGURES}",
         # Without one of these, it would leave out rows and still pass.
         needs=(*KAFKA, GO, require_program("cc"), require_program("tshark")),
+        duration="65 minutes",
         is_timed=True,
     ),
 )

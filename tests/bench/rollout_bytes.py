@@ -1,7 +1,8 @@
 """The bytes that ``apply`` reads in a rolling restart of three mock brokers with 200,000 partitions.
 
-The baseline is the same run without the checks of data, listeners, leadership and coordinators. Both have the default
-options, so the longer watch of the probe counts too. A tenth of the partitions has one replica, and a record.
+The baseline is the same run without the checks of data, first offsets, listeners, leadership and coordinators.
+Both have the default options, so the longer watch of the probe counts too.
+A tenth of the partitions has one replica, and a record.
 """
 
 import tempfile
