@@ -1,4 +1,4 @@
-"""A pytest plugin that writes the id of each failed test to a pipe, as soon as it fails."""
+"""A pytest plugin that writes the id of each failed test to a pipe, as soon as the test has ended."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ OPTION = "--failure-pipe"
 class _FailureWriter:
     def __init__(self, descriptor: int) -> None:
         self._descriptor = descriptor
-        # Otherwise a leftover process of a test could keep the reader waiting.
+        # Otherwise a leftover program of a test could keep the reader waiting.
         os.set_inheritable(descriptor, False)
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:

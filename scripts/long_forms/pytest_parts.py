@@ -14,7 +14,7 @@ from scripts.long_forms.parts import run_part
 
 
 def check_file(path: Path) -> Iterator[str]:
-    """Run the tests of a file, and yield each failure when it happens, so that an interruption does not lose it."""
+    """Run the tests of a file, and yield each failure at once, so that a later interruption does not lose it."""
     reader, writer = os.pipe()
     options = ["-q", "-s", "-p", failure_pipe.__name__, f"{failure_pipe.OPTION}={writer}"]
     process = subprocess.Popen([sys.executable, "-m", "pytest", *options, path], pass_fds=[writer])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import posixpath
+from collections import Counter
 from pathlib import PurePosixPath
 
 from kafkaupgrade.inspection.client_evidence.archives import Member
@@ -20,7 +21,9 @@ class ArchiveIndex:
         # A list, since two members may have one name.
         self._links: list[tuple[str, str]] = []
         self._names_without_original: list[str] = []
-        self._listed_names: list[str] = []
+        self._member_counts: Counter[PurePosixPath] = Counter()
+        self._listing_counts: Counter[str] = Counter()
+        self._omitted_names: list[str] = []
 
     def add(self, member: Member) -> None:
         """Note the next member."""
@@ -35,7 +38,9 @@ class ArchiveIndex:
         path = _parse_name(member.name)
         # Not every archive lists its directories.
         self._paths.update([path, *path.parents])
-        self._listed_names.extend(member.listed_names)
+        self._member_counts[path] += 1
+        self._listing_counts.update(member.listed_names)
+        self._omitted_names.extend(member.omitted_names)
         if target is None:
             self._targets.pop(path, None)
         else:
@@ -43,8 +48,13 @@ class ArchiveIndex:
             self._links.append((member.name, target))
 
     def list_missing_names(self) -> list[str]:
-        """Return the names that a directory lists, but that no member has."""
-        return [name for name in dict.fromkeys(self._listed_names) if _parse_name(name) not in self._paths]
+        """Return the names that a directory lists without a member of their own.
+
+        A member of the same name is no substitute, since it may be the log of another broker.
+        """
+        listings = self._listing_counts.items()
+        unpacked_names = [name for name, count in listings if count > self._member_counts[_parse_name(name)]]
+        return list(dict.fromkeys([*self._omitted_names, *unpacked_names]))
 
     def list_outside_links(self) -> list[str]:
         """Return the names of the links that lead to no member."""

@@ -16,10 +16,14 @@ _TAR_MAGIC = re.compile(rb"(?s).{257}ustar")
 _TAR_LABEL = b"V"
 _TAR_CONTINUED_FILE = b"M"
 _TAR_INCREMENTAL_DIRECTORY = b"D"
-_TAR_LISTING_MARKS = ("Y", "N", "D")
-"""A packed file, an entry that was left out, and a directory. The other marks describe renames."""
-_TAR_ACCESS_TIME = re.compile(r"^[0-7]{11}/")
-"""``tarfile`` mistakes this field of an incremental archive for the first directory of a name."""
+_TAR_PACKED_MARKS = ("Y", "D")
+"""They precede the name of a file and a directory in the listing of an incremental archive."""
+_TAR_OMITTED_MARKS = ("N",)
+_TAR_ACCESS_TIME = re.compile(r"^[01][0-7]{10}/")
+"""``tarfile`` mistakes this field of an incremental archive for the first directory of a name.
+
+The first digit tells a time before 2038 from a directory that is named after a date.
+"""
 _ZIP_END = b"PK\x05\x06"
 _ZIP64_END = b"PK\x06\x06"
 # These count from the end of their record's signature.
@@ -46,11 +50,13 @@ class Member(NamedTuple):
     original_name: str | None = None
     """The name under which an earlier member should have the content, as for a hard link."""
     listed_names: tuple[str, ...] = ()
-    """The entries that a directory had, if the archive records them."""
+    """The entries of a directory that the archive should contain, if it records them."""
+    omitted_names: tuple[str, ...] = ()
+    """The entries of a directory that the archive has left out."""
 
 
 def is_tar_header(head: bytes) -> bool:
-    """Return whether it has the magic or a valid checksum. A label, a later volume and the format v7 have no magic."""
+    """Return whether a block has the magic, or else a valid checksum, as a label, a later volume and v7 do."""
     try:
         tarfile.TarInfo.frombuf(head, "utf-8", "replace")
     except tarfile.HeaderError:
@@ -61,15 +67,12 @@ def is_tar_header(head: bytes) -> bool:
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
     """Yield the members, and then raise `UnreadPartError` if the stream has more, or continues another volume."""
     with tarfile.open(fileobj=stream, mode="r|") as archive:
-        is_incremental = False
         is_continued = False
         for entry in archive:
-            is_incremental |= entry.type == _TAR_INCREMENTAL_DIRECTORY
             is_continued |= entry.type == _TAR_CONTINUED_FILE or "GNU.volume.offset" in entry.pax_headers
             # A label with content could be a log whose type is damaged.
             if entry.type != _TAR_LABEL or entry.size:
-                name = _TAR_ACCESS_TIME.sub("", entry.name) if is_incremental else entry.name
-                yield _describe_tar_entry(name, entry, archive)
+                yield _describe_tar_entry(entry, archive)
         if is_continued or not _is_tar_padding(archive.fileobj):
             raise UnreadPartError
 
@@ -85,7 +88,8 @@ def iter_zip_members(path: Path) -> Iterator[Member]:
             raise UnreadPartError
 
 
-def _describe_tar_entry(name: str, entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Member:
+def _describe_tar_entry(entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Member:
+    name = _TAR_ACCESS_TIME.sub("", entry.name)
     if entry.issym():
         return Member(name, link_target=entry.linkname)
     if entry.islnk():
@@ -97,8 +101,11 @@ def _describe_tar_entry(name: str, entry: tarfile.TarInfo, archive: tarfile.TarF
         return Member(name, content)
 
     listing = os.fsdecode(content.read()) if content else entry.pax_headers.get("GNU.dumpdir", "")
-    items = [item for item in listing.split("\0") if item.startswith(_TAR_LISTING_MARKS)]
-    return Member(name, listed_names=tuple(posixpath.join(name, item[1:]) for item in items))
+
+    def list_names(marks: tuple[str, ...]) -> tuple[str, ...]:
+        return tuple(posixpath.join(name, item[1:]) for item in listing.split("\0") if item.startswith(marks))
+
+    return Member(name, listed_names=list_names(_TAR_PACKED_MARKS), omitted_names=list_names(_TAR_OMITTED_MARKS))
 
 
 def _describe_zip_entry(entry: zipfile.ZipInfo, content: IO[bytes]) -> Member:

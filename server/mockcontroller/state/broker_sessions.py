@@ -101,7 +101,7 @@ class BrokerSessions:
         """
         self._clear_if_leader_changed(leader_epoch=epoch)
         key = (broker.broker_id, broker.epoch)
-        # A running mock broker renews no session. An old one would fence it as soon as it is killed.
+        # Nothing would renew the session of a running mock broker, so it would expire right at a kill.
         sends_heartbeats = not self._is_absent(broker) and not self._never_expires(broker)
         if not broker.fenced and key not in self._sessions and sends_heartbeats:
             self._sessions[key] = Session(trio.current_time())

@@ -1,6 +1,7 @@
 """Archives that GNU tar has packed, whose headers differ from those of ``tarfile``."""
 
 import os
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -38,6 +39,8 @@ def list_unchecked_names(evidence):
     [
         *(f"--format={name} logs" for name in ("gnu", "oldgnu", "pax", "ustar", "v7")),
         *(f"--format={name} {option} logs" for name in ("gnu", "pax") for option in ("--label=backup", "-g snapshot")),
+        "-g snapshot logs/a.log logs/b.log logs/hard logs/symbolic",
+        "-g snapshot logs/a.log logs",
         "logs logs/a.log logs/symbolic",
         "--dereference logs",
         "current current/a.log current/b.log logs",
@@ -69,6 +72,28 @@ def test_a_file_that_an_incremental_archive_only_lists_is_not_checked(tar_format
 def test_a_file_that_was_deleted_from_an_incremental_archive_is_not_checked():
     pack_and_read("-g snapshot logs")
     subprocess.run(["tar", "--delete", "-f", "logs.tar", "logs/b.log"], check=True)
+
+    assert list_unchecked_names(read_client_evidence("logs.tar", "4.4")) == ["logs/b.log"]
+
+
+@pytest.mark.parametrize("other_options", ["", "-g other-snapshot"])
+@pytest.mark.parametrize("archives", [("logs.tar", "other.tar"), ("other.tar", "logs.tar")])
+def test_another_file_of_its_name_does_not_hide_a_file_that_is_only_listed(other_options, archives):
+    pack_and_read("-g snapshot logs")
+    pack_and_read("-g snapshot logs")
+    shutil.copytree("logs", "other/logs")
+    subprocess.run(["tar", "-c", "-f", "other.tar", *other_options.split(), "-C", "other", "logs"], check=True)
+    subprocess.run(["tar", "--concatenate", "-f", *archives], check=True)
+
+    assert {"logs/a.log", "logs/b.log"} <= set(list_unchecked_names(read_client_evidence(archives[0], "4.4")))
+
+
+def test_each_listing_of_a_name_needs_a_member_of_its_own():
+    shutil.copytree("logs", "other/logs")
+    pack_and_read("-g snapshot logs")
+    subprocess.run(["tar", "--delete", "-f", "logs.tar", "logs/b.log"], check=True)
+    subprocess.run(["tar", "-c", "-f", "other.tar", "-g", "other-snapshot", "-C", "other", "logs"], check=True)
+    subprocess.run(["tar", "--concatenate", "-f", "logs.tar", "other.tar"], check=True)
 
     assert list_unchecked_names(read_client_evidence("logs.tar", "4.4")) == ["logs/b.log"]
 
