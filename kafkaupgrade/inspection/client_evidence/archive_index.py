@@ -22,8 +22,9 @@ class ArchiveIndex:
         self._links: list[tuple[str, str]] = []
         self._names_without_original: list[str] = []
         self._member_counts: Counter[PurePosixPath] = Counter()
-        self._listing_counts: Counter[str] = Counter()
-        self._omitted_names: list[str] = []
+        self._listing_counts: Counter[PurePosixPath] = Counter()
+        self._omitted_paths: list[PurePosixPath] = []
+        self._listed_directories: set[PurePosixPath] = set()
 
     def add(self, member: Member) -> None:
         """Note the next member."""
@@ -39,8 +40,10 @@ class ArchiveIndex:
         # Not every archive lists its directories.
         self._paths.update([path, *path.parents])
         self._member_counts[path] += 1
-        self._listing_counts.update(member.listed_names)
-        self._omitted_names.extend(member.omitted_names)
+        self._listing_counts.update(map(_parse_name, member.listed_names))
+        self._omitted_paths.extend(map(_parse_name, member.omitted_names))
+        if member.has_listing:
+            self._listed_directories.add(path)
         if target is None:
             self._targets.pop(path, None)
         else:
@@ -48,13 +51,14 @@ class ArchiveIndex:
             self._links.append((member.name, target))
 
     def list_missing_names(self) -> list[str]:
-        """Return the names that a directory lists without a member of their own.
+        """Return the names that a directory lists as left out, or more often than the archive has them.
 
-        A member of the same name is no substitute, since it may be the log of another broker.
+        Another member of that name may be the log of another broker.
         """
-        listings = self._listing_counts.items()
-        unpacked_names = [name for name, count in listings if count > self._member_counts[_parse_name(name)]]
-        return list(dict.fromkeys([*self._omitted_names, *unpacked_names]))
+        # With overlapping arguments, tar lists a directory as left out although it packs it.
+        omitted_paths = [path for path in self._omitted_paths if path not in self._listed_directories]
+        unpacked_paths = self._listing_counts - self._member_counts
+        return [str(path) for path in dict.fromkeys([*omitted_paths, *unpacked_paths])]
 
     def list_outside_links(self) -> list[str]:
         """Return the names of the links that lead to no member."""

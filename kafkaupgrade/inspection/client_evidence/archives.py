@@ -17,8 +17,9 @@ _TAR_LABEL = b"V"
 _TAR_CONTINUED_FILE = b"M"
 _TAR_INCREMENTAL_DIRECTORY = b"D"
 _TAR_PACKED_MARKS = ("Y", "D")
-"""They precede the name of a file and a directory in the listing of an incremental archive."""
+"""In an incremental listing, these mark a file and a directory that tar means to pack."""
 _TAR_OMITTED_MARKS = ("N",)
+"""This marks an entry that it leaves out. The other marks describe renames."""
 _TAR_ACCESS_TIME = re.compile(r"^[01][0-7]{10}/")
 """``tarfile`` mistakes this field of an incremental archive for the first directory of a name.
 
@@ -49,14 +50,19 @@ class Member(NamedTuple):
     """The target of a symbolic link, which is relative to the link's directory."""
     original_name: str | None = None
     """The name under which an earlier member should have the content, as for a hard link."""
+    has_listing: bool = False
+    """Whether it is a directory whose entries the archive records."""
     listed_names: tuple[str, ...] = ()
-    """The entries of a directory that the archive should contain, if it records them."""
+    """The entries of a directory that the archive should contain."""
     omitted_names: tuple[str, ...] = ()
     """The entries of a directory that the archive has left out."""
 
 
 def is_tar_header(head: bytes) -> bool:
-    """Return whether a block has the magic, or else a valid checksum, as a label, a later volume and v7 do."""
+    """Return whether a block has the magic or a valid checksum.
+
+    A label, a later volume and the format v7 have no magic.
+    """
     try:
         tarfile.TarInfo.frombuf(head, "utf-8", "replace")
     except tarfile.HeaderError:
@@ -105,7 +111,12 @@ def _describe_tar_entry(entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Mem
     def list_names(marks: tuple[str, ...]) -> tuple[str, ...]:
         return tuple(posixpath.join(name, item[1:]) for item in listing.split("\0") if item.startswith(marks))
 
-    return Member(name, listed_names=list_names(_TAR_PACKED_MARKS), omitted_names=list_names(_TAR_OMITTED_MARKS))
+    return Member(
+        name,
+        has_listing=bool(listing),
+        listed_names=list_names(_TAR_PACKED_MARKS),
+        omitted_names=list_names(_TAR_OMITTED_MARKS),
+    )
 
 
 def _describe_zip_entry(entry: zipfile.ZipInfo, content: IO[bytes]) -> Member:

@@ -69,6 +69,18 @@ def test_a_file_that_an_incremental_archive_only_lists_is_not_checked(tar_format
     assert {"logs/a.log", "logs/b.log"} <= set(list_unchecked_names(evidence))
 
 
+@pytest.mark.parametrize("tar_format", ["gnu", "pax"])
+@pytest.mark.parametrize("paths", ["logs/old logs", "logs logs", "logs ./logs"])
+def test_a_directory_that_is_packed_through_two_arguments_is_checked(tar_format, paths):
+    Path("logs/old").mkdir()
+    Path("logs/old/c.log").write_text(build_line("c"))
+
+    evidence = pack_and_read(f"--format={tar_format} -g snapshot {paths}")
+
+    assert list_ids(evidence) == ["a", "b", "c"]
+    assert evidence.is_complete
+
+
 def test_a_file_that_was_deleted_from_an_incremental_archive_is_not_checked():
     pack_and_read("-g snapshot logs")
     subprocess.run(["tar", "--delete", "-f", "logs.tar", "logs/b.log"], check=True)
@@ -92,7 +104,7 @@ def test_each_listing_of_a_name_needs_a_member_of_its_own():
     shutil.copytree("logs", "other/logs")
     pack_and_read("-g snapshot logs")
     subprocess.run(["tar", "--delete", "-f", "logs.tar", "logs/b.log"], check=True)
-    subprocess.run(["tar", "-c", "-f", "other.tar", "-g", "other-snapshot", "-C", "other", "logs"], check=True)
+    subprocess.run(["tar", "-c", "-f", "other.tar", "-g", "other-snapshot", "-C", "other", "./logs"], check=True)
     subprocess.run(["tar", "--concatenate", "-f", "logs.tar", "other.tar"], check=True)
 
     assert list_unchecked_names(read_client_evidence("logs.tar", "4.4")) == ["logs/b.log"]
