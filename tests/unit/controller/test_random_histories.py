@@ -163,6 +163,9 @@ class History:
             await trio.testing.wait_all_tasks_blocked()
             for committer in self._committers.values():
                 committer.release()
+        if not self._quorum.peers:
+            # Only a running node can simulate the election of the absent voter, or observe its result.
+            await self._start()
         # Wait for delayed elections and registrations.
         await trio.sleep(5)
 
