@@ -157,6 +157,8 @@ class Asyncio(ThreadBridge):
 
     async def _do(self, call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run a call in the background thread, and await its result."""
+        # Without a loop this must fail first, since nothing could await or cancel the call.
+        loop = asyncio.get_running_loop()
         future: Future[T] = Future()
         self._start_call(future, call, *args, **kwargs)
-        return await asyncio.wrap_future(future)
+        return await asyncio.wrap_future(future, loop=loop)

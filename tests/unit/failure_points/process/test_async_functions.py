@@ -1,6 +1,7 @@
 """``every_fault`` runs functions for asyncio and for trio."""
 
 import asyncio
+import threading
 
 import pytest
 
@@ -35,6 +36,16 @@ def test_async_function_runs_inside_an_asyncio_loop(function):
 
     report = asyncio.run(run_in_loop())
     assert [result.outcome for result in report.results] == [Outcome.SAME]
+
+
+def test_the_first_try_in_trio_leaves_no_call_of_an_asyncio_client_running():
+    """Its retries would reach the next cluster that gets one of the ports."""
+    earlier_threads = set(threading.enumerate())
+
+    every_fault(unregister_in_asyncio, **OPTIONS)
+
+    new_threads = set(threading.enumerate()) - earlier_threads
+    assert "kafkaproto.client" not in [thread.name for thread in new_threads]
 
 
 def test_an_asyncio_setup_reports_its_own_failure():
