@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import os
-import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 import pytest
+
+from tests.programs import require_program
 
 if TYPE_CHECKING:
     from selenium import webdriver
@@ -20,11 +21,8 @@ TIMEOUT_S = 30
 @pytest.fixture(scope="module")
 def browser() -> Iterator[webdriver.Chrome]:
     """A browser for all tests of a module. Without Chromium they are skipped, or fail in CI."""
-    program = shutil.which("chromium")
-    driver = shutil.which("chromedriver")
-    if program is None or driver is None:
-        assert "CI" not in os.environ, "chromium and chromedriver are needed"
-        pytest.skip("chromium and chromedriver are not installed")
+    program = require_program("chromium")
+    driver = require_program("chromedriver")
     from selenium import webdriver
 
     options = webdriver.ChromeOptions()

@@ -6,7 +6,7 @@ import shutil
 import subprocess
 from contextlib import contextmanager
 
-import pytest
+from tests.programs import skip_or_fail
 
 from .real_kafka import RealBroker, RealController, reserve_port, wait_until
 
@@ -19,9 +19,7 @@ def require_kerberos():
     """Without the KDC or the extra, fail in CI and skip elsewhere."""
     has_programs = all(shutil.which(name, path=_PATH) for name in ("krb5kdc", "kadmin.local", "kinit"))
     if not has_programs or importlib.util.find_spec("gssapi") is None:
-        reason = "needs Debian's krb5-kdc, krb5-admin-server, krb5-user and libkrb5-dev, and then `make kerberos`"
-        assert "CI" not in os.environ, reason
-        pytest.skip(reason)
+        skip_or_fail("needs Debian's krb5-kdc, krb5-admin-server, krb5-user and libkrb5-dev, and then `make kerberos`")
 
 
 def write_krb5_config(path, port):

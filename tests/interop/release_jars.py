@@ -2,22 +2,23 @@
 
 from __future__ import annotations
 
-import os
 from functools import cache
 from pathlib import Path
 
-import pytest
-
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
+from tests.programs import skip_or_fail
 
 
 @cache
-def fetch_jars(release: str) -> Path:
-    """Return the directory of a release's jars. If they are unavailable, skip the test, except in CI."""
+def require_release(release: str) -> KafkaDistribution:
+    """Fetch a release. If it is unavailable, skip the test, or fail it in CI."""
     try:
-        return KafkaDistribution.fetch(release).folder / "lib"
+        return KafkaDistribution.fetch(release)
     except KafkaUnavailable as error:
-        if os.environ.get("CI"):
-            raise
-        pytest.skip(str(error))
+        skip_or_fail(str(error))
+
+
+def fetch_jars(release: str) -> Path:
+    """Return the directory of a release's jars, which `require_release` fetches."""
+    return require_release(release).folder / "lib"

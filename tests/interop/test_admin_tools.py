@@ -4,15 +4,14 @@ Both clusters start empty, and their brokers have the ids 3000, 3001 and 3002.
 """
 
 import json
-import os
 import re
-import shutil
 import subprocess
 import sys
 from functools import partial
 
 import pytest
 
+from tests.programs import require_program
 from tests.releases import NEWEST
 
 from .real_kafka import wait_until
@@ -146,15 +145,8 @@ def file_paths(tmp_path):
     return {name: str(tmp_path / name) for name in PARTITION_FILES}
 
 
-def require_kcat():
-    """Without kcat, fail in CI and skip elsewhere."""
-    if shutil.which("kcat") is None:
-        assert "CI" not in os.environ, "kcat is needed"
-        pytest.skip("kcat is not installed")
-
-
 def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path, file_paths):
-    require_kcat()
+    require_program("kcat")
     with (
         resident_tools(kafka_tools(NEWEST)) as run_java,
         real_brokers(tmp_path) as (real_bootstrap, *_),

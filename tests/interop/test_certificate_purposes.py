@@ -20,7 +20,7 @@ from OpenSSL import SSL
 from kafkaupgrade.rollout.cluster.tls_offers import describe_traits
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.interop.java_programs import run_java
-from tests.interop.programs import require_program
+from tests.programs import require_program
 from tests.releases import NEWEST
 from tests.server_certificates import (
     FOR_ANYTHING,

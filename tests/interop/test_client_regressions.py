@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from tests.interop.programs import require_program
+from tests.programs import require_program
 from tests.releases import NEWEST
 
 pytestmark = pytest.mark.interop

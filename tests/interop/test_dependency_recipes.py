@@ -9,7 +9,7 @@ import pytest
 from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.dependencies.catalog import SCENARIOS
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
-from tests.interop.programs import require_program
+from tests.programs import require_program
 from tests.unit.docs.console import PATH, ROOT
 from tests.unit.docs.pages import find_files
 

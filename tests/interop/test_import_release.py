@@ -6,20 +6,17 @@ APIs and feature ranges.
 
 from __future__ import annotations
 
-import os
 import shutil
-from functools import cache
 from pathlib import Path
 
 import pytest
 
-from kafkaproto.kraft.binaries.distribution import KafkaDistribution
-from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.schema import config_facts
 from kafkaproto.schema.text import load_object
 from scripts.import_release import definitions, facts
 from scripts.import_release.__main__ import main
 from scripts.import_release.jars import iter_definition_texts
+from tests.interop.release_jars import require_release
 from tests.releases import NEWEST
 
 pytestmark = pytest.mark.interop
@@ -28,16 +25,6 @@ SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
 # The first line of the importer's report, which counts what it finds in the release's jars.
 SUMMARY_OF_NEWEST = "Kafka 4.4.0: 286 definitions, 95 API keys"
 SUMMARY_OF_4_2 = "Kafka 4.2.1: 279 definitions, 93 API keys"
-
-
-@cache
-def fetch_or_skip(release: str) -> KafkaDistribution:
-    try:
-        return KafkaDistribution.fetch(release)
-    except KafkaUnavailable as error:
-        if os.environ.get("CI"):
-            raise
-        pytest.skip(str(error))
 
 
 def read_files(directory: Path) -> dict[str, str]:
@@ -57,7 +44,7 @@ def collect_descriptions(source: str, file: str) -> set[str]:
 def test_import_into_empty_directory_writes_the_bundled_definitions_and_config_facts(
     tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    fetch_or_skip(NEWEST)
+    require_release(NEWEST)
     assert main([NEWEST, "--schemas", str(tmp_path)]) == 0
     assert capsys.readouterr().out.startswith(f"{SUMMARY_OF_NEWEST}\nWritten to ")
     bundled = definitions.read_directory(SCHEMAS / f"kafka-{NEWEST}")
@@ -67,7 +54,7 @@ def test_import_into_empty_directory_writes_the_bundled_definitions_and_config_f
 
 
 def test_reimporting_the_bundled_release_changes_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    fetch_or_skip(NEWEST)
+    require_release(NEWEST)
     shutil.copytree(SCHEMAS, tmp_path, dirs_exist_ok=True)
     assert main([NEWEST, "--schemas", str(tmp_path)]) == 0
     _summary, definitions_line, facts_line, *_ = capsys.readouterr().out.splitlines()
@@ -77,7 +64,7 @@ def test_reimporting_the_bundled_release_changes_nothing(tmp_path: Path, capsys:
 
 
 def test_dry_run_reports_differences_and_writes_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    fetch_or_skip("4.2.1")
+    require_release("4.2.1")
     shutil.copytree(SCHEMAS, tmp_path, dirs_exist_ok=True)
     assert main(["4.2.1", "--dry-run", "--schemas", str(tmp_path)]) == 0
     lines = capsys.readouterr().out.splitlines()
@@ -94,13 +81,13 @@ def test_dry_run_reports_differences_and_writes_nothing(tmp_path: Path, capsys: 
 
 @pytest.mark.parametrize("release", ["4.0.2", "4.2.1", NEWEST])
 def test_queried_facts_match_the_bundled_facts(release: str) -> None:
-    release_facts = facts.query(fetch_or_skip(release))
+    release_facts = facts.query(require_release(release))
     assert facts.render(release_facts) == (SCHEMAS / "releases" / f"kafka-{release}.json").read_text(encoding="utf-8")
 
 
 def test_bundled_descriptions_are_not_copied_from_kafka() -> None:
     kafka_descriptions = set()
-    for _, file, source in iter_definition_texts(fetch_or_skip(NEWEST).jars, NEWEST):
+    for _, file, source in iter_definition_texts(require_release(NEWEST).jars, NEWEST):
         kafka_descriptions |= collect_descriptions(source, file)
     assert len(kafka_descriptions) > 500, "too few descriptions were found for a meaningful comparison"
 

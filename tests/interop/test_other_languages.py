@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.interop.programs import require_program
+from tests.programs import require_program
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 

@@ -10,8 +10,8 @@ from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
 from tests.clients.public_bugs.catalog import BUGS
 from tests.clients.services.catalog import SERVICES
-from tests.interop.programs import require_program
 from tests.interop.real_kafka import RealCombined
+from tests.programs import require_program
 
 DOCUMENTED_RELEASE = "4.4.0"
 PROPERTIES = {**OF_ONE_BROKER, "max.incremental.fetch.session.cache.slots": "0"}

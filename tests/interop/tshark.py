@@ -2,17 +2,14 @@
 
 from __future__ import annotations
 
-import os
-import shutil
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 from xml.etree import ElementTree
 
-import pytest
-
 from kafkaproto.sets import SchemaSet
 from kafkaproto.wireshark.tables import dissector
+from tests.programs import require_program
 
 ERROR_FILTER = "_ws.malformed || _ws.lua.error || kafkaproto.broken"
 _CAPTURE_NAME = "capture.pcap"
@@ -21,11 +18,7 @@ _SCRIPT_NAME = "kafkaproto.lua"
 
 def write_tshark_inputs(directory: Path, capture: bytes) -> None:
     """Write the capture and the dissector. If tshark is not installed, skip the test, or fail it in CI."""
-    if shutil.which("tshark") is None:
-        reason = "tshark isn't installed (on Debian: apt-get install tshark)"
-        if os.environ.get("CI", "").lower() == "true":
-            pytest.fail(reason)
-        pytest.skip(reason)
+    require_program("tshark")
     (directory / _CAPTURE_NAME).write_bytes(capture)
     (directory / _SCRIPT_NAME).write_text(dissector(SchemaSet.bundled()), "utf-8")
 

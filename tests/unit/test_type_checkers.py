@@ -3,7 +3,6 @@
 import json
 import os
 import re
-import shutil
 import subprocess
 import sys
 from importlib import import_module
@@ -11,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.programs import require_program
 from tests.unit.docs.console import ROOT
 from tests.unit.source_files import SOURCES
 
@@ -115,9 +115,7 @@ def test_mypy_reports_exactly_the_marked_lines(programs, tmp_path):
 
 
 def test_pyright_reports_exactly_the_marked_lines(programs, tmp_path):
-    if shutil.which("npm") is None:
-        assert "CI" not in os.environ, "npm is needed"
-        pytest.skip("npm is not installed")
+    require_program("npm")
     install = ["npm", "install", "--prefix", tmp_path, "--no-audit", "--no-fund", "--loglevel", "error", PYRIGHT]
     subprocess.run(install, check=True)
     (tmp_path / "pyrightconfig.json").write_text(json.dumps({"extraPaths": SEARCH_PATH}), "utf-8")

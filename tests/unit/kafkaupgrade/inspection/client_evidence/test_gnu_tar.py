@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from kafkaupgrade import read_client_evidence
-from tests.interop.programs import require_program, skip_without
+from tests.programs import require_gnu_tar
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_line, list_ids
 
 pytestmark = pytest.mark.process
@@ -16,9 +16,7 @@ pytestmark = pytest.mark.process
 
 @pytest.fixture(autouse=True)
 def enter_directory_with_logs(tmp_path, monkeypatch):
-    require_program("tar")
-    if b"GNU" not in subprocess.check_output(["tar", "--version"]):
-        skip_without("GNU tar")
+    require_gnu_tar()
     monkeypatch.chdir(tmp_path)
     (tmp_path / "logs").mkdir()
     for name in ("a", "b"):
