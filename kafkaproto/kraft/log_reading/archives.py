@@ -23,6 +23,7 @@ from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.records.state_files import LEADER_EPOCHS_FILE, META_PROPERTIES_FILE, QUORUM_STATE_FILE
+from kafkaproto.tar_headers import TarHeader
 
 MAX_UNPACKED_BYTES = 8 * 1024**3
 """By default Kafka retains 100 MB of metadata beside an active segment of up to 1 GiB."""
@@ -82,7 +83,7 @@ class Unpacked:
         if snapshot_id(source) is not None:
             self._copy_snapshot()
         elif tarfile.is_tarfile(source):
-            with tarfile.open(source) as tar:
+            with tarfile.open(source, tarinfo=TarHeader) as tar:
                 self._extract(_iter_tar_members(tar))
         elif is_zip:
             with zipfile.ZipFile(source) as archive:

@@ -12,6 +12,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
+from kafkaproto.tar_headers import TarHeader
+
 _TAR_MAGIC = re.compile(rb"(?s).{257}ustar")
 _TAR_LABEL = b"V"
 _TAR_CONTINUED_FILE = b"M"
@@ -20,11 +22,6 @@ _TAR_PACKED_MARKS = ("Y", "D")
 """In an incremental listing, these mark a file and a directory that tar means to pack."""
 _TAR_OMITTED_MARKS = ("N",)
 """This marks an entry that it leaves out. The other marks describe renames."""
-_TAR_ACCESS_TIME = re.compile(r"^[01][0-7]{10}/")
-"""``tarfile`` mistakes this field of an incremental archive for the first directory of a name.
-
-The first digit tells a time before 2038 from a directory that is named after a date.
-"""
 _ZIP_END = b"PK\x05\x06"
 _ZIP64_END = b"PK\x06\x06"
 # These count from the end of their record's signature.
@@ -72,7 +69,7 @@ def is_tar_header(head: bytes) -> bool:
 
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
     """Yield the members, and then raise `UnreadPartError` if the stream has more, or continues another volume."""
-    with tarfile.open(fileobj=stream, mode="r|") as archive:
+    with tarfile.open(fileobj=stream, mode="r|", tarinfo=TarHeader) as archive:
         is_continued = False
         for entry in archive:
             is_continued |= entry.type == _TAR_CONTINUED_FILE or "GNU.volume.offset" in entry.pax_headers
@@ -95,7 +92,7 @@ def iter_zip_members(path: Path) -> Iterator[Member]:
 
 
 def _describe_tar_entry(entry: tarfile.TarInfo, archive: tarfile.TarFile) -> Member:
-    name = _TAR_ACCESS_TIME.sub("", entry.name)
+    name = entry.name
     if entry.issym():
         return Member(name, link_target=entry.linkname)
     if entry.islnk():

@@ -1,6 +1,8 @@
 """``--from`` takes an archive or a single snapshot, and leaves no temporary files."""
 
+import os
 import shutil
+import subprocess
 import tarfile
 import tempfile
 from pathlib import Path
@@ -10,6 +12,7 @@ import pytest
 from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.plan import Plan
+from tests.programs import require_gnu_tar
 from tests.unit.kraft.log_reading.samples import CLUSTER_ID, write_cluster_directory
 from tests.unit.user_files.samples import save
 
@@ -51,6 +54,14 @@ def test_data_directory_is_found_at_any_depth_of_an_archive(data_directory, tmp_
     for archive_root in (tmp_path / "tree", data_directory):
         archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, archive_root))
         assert load_and_verify(archive) == CLUSTER_ID
+
+
+@pytest.mark.process
+def test_incremental_tar_keeps_files_with_different_access_times_together(data_directory, tmp_path):
+    require_gnu_tar()
+    os.utime(data_directory / "meta.properties", (1_700_000_000, 1_700_000_000))
+    subprocess.run(["tar", "-c", "-f", "copy.tar", "-g", "state", "tree"], cwd=tmp_path, check=True)
+    assert load_and_verify(tmp_path / "copy.tar") == CLUSTER_ID
 
 
 @every_format

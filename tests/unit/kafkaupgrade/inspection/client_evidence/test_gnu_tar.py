@@ -122,11 +122,36 @@ def test_a_later_volume_is_read_but_not_checked(tar_format):
     assert "a later volume" in archive.gaps[0]
 
 
-def test_a_directory_keeps_a_name_that_looks_like_an_access_time():
-    os.link("logs/a.log", "logs/hard")
-    Path("logs").rename("20260304050")
+@pytest.mark.parametrize("options", ["--format=gnu", "--format=ustar", "--format=pax", "-g snapshot"])
+@pytest.mark.parametrize("directory", ["20260304050", "10020030040"])
+@pytest.mark.parametrize("name", ["b.log", "b" * 95], ids=["short", "long"])
+def test_a_directory_keeps_a_name_that_looks_like_an_access_time(options, directory, name):
+    Path("logs/b.log").rename(f"logs/{name}")
+    Path("logs").rename(directory)
+    Path("current").symlink_to(f"{directory}/a.log")
 
-    assert pack_and_read("20260304050").is_complete
+    evidence = pack_and_read(f"{options} {directory} current")
+
+    assert {file.name for file in evidence.files} == {f"logs.tar:{directory}/a.log", f"logs.tar:{directory}/{name}"}
+    assert evidence.is_complete
+
+
+@pytest.mark.parametrize("access_time", [-1, 0, 2**31, 2**33])
+def test_no_access_time_becomes_part_of_a_name(access_time):
+    os.utime("logs/a.log", (access_time, 1_700_000_000))
+
+    evidence = pack_and_read("-g snapshot logs")
+
+    assert [file.name for file in evidence.files] == ["logs.tar:logs/a.log", "logs.tar:logs/b.log"]
+    assert evidence.is_complete
+
+
+def test_an_incremental_archive_with_a_long_link_target_is_checked():
+    long_name = "b" * 150
+    Path("logs/b.log").rename(f"logs/{long_name}")
+    Path("logs/current").symlink_to(long_name)
+
+    assert pack_and_read("-g snapshot logs").is_complete
 
 
 @pytest.mark.parametrize("order", ["logs -C other logs", "-C other logs -C .. logs"])
