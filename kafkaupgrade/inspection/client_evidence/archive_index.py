@@ -23,8 +23,8 @@ class ArchiveIndex:
         self._names_without_original: list[str] = []
         self._member_counts: Counter[PurePosixPath] = Counter()
         self._listing_counts: Counter[PurePosixPath] = Counter()
-        self._omitted_paths: list[PurePosixPath] = []
-        self._listed_directories: set[PurePosixPath] = set()
+        self._omission_counts: Counter[PurePosixPath] = Counter()
+        self._incremental_directory_counts: Counter[PurePosixPath] = Counter()
 
     def add(self, member: Member) -> None:
         """Note the next member."""
@@ -41,9 +41,9 @@ class ArchiveIndex:
         self._paths.update([path, *path.parents])
         self._member_counts[path] += 1
         self._listing_counts.update(map(_parse_name, member.listed_names))
-        self._omitted_paths.extend(map(_parse_name, member.omitted_names))
+        self._omission_counts.update(map(_parse_name, member.omitted_names))
         if member.has_listing:
-            self._listed_directories.add(path)
+            self._incremental_directory_counts[path] += 1
         if target is None:
             self._targets.pop(path, None)
         else:
@@ -56,7 +56,9 @@ class ArchiveIndex:
         Another member of that name may be the log of another broker.
         """
         # With overlapping arguments, tar lists a directory as left out although it packs it.
-        omitted_paths = [path for path in self._omitted_paths if path not in self._listed_directories]
+        # A directory that another listing expects cannot be that one.
+        unexpected_directories = self._incremental_directory_counts - self._listing_counts
+        omitted_paths = self._omission_counts - unexpected_directories
         unpacked_paths = self._listing_counts - self._member_counts
         return [str(path) for path in dict.fromkeys([*omitted_paths, *unpacked_paths])]
 

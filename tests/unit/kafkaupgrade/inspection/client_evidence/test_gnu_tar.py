@@ -98,6 +98,22 @@ def test_another_file_of_its_name_does_not_hide_a_file_that_is_only_listed(other
     assert {"logs/a.log", "logs/b.log"} <= set(list_unchecked_names(read_client_evidence(archives[0], "4.4")))
 
 
+@pytest.mark.parametrize("tar_format", ["gnu", "pax"])
+@pytest.mark.parametrize("other_paths", ["logs", "logs/old logs"])
+@pytest.mark.parametrize("archives", [("logs.tar", "other.tar"), ("other.tar", "logs.tar")])
+@pytest.mark.parametrize(("arguments", "missing_names"), [("--exclude=old logs", ["logs/old"]), ("logs/old logs", [])])
+def test_each_joined_archive_needs_its_own_directory(tar_format, other_paths, archives, arguments, missing_names):
+    Path("logs/old").mkdir()
+    Path("logs/old/c.log").write_text(build_line("c"))
+    shutil.copytree("logs", "other/logs")
+    options = f"--format={tar_format} -g snapshot"
+    pack_and_read(f"{options} {arguments}")
+    subprocess.run(["tar", "-c", "-f", "../other.tar", *options.split(), *other_paths.split()], cwd="other", check=True)
+    subprocess.run(["tar", "--concatenate", "-f", *archives], check=True)
+
+    assert list_unchecked_names(read_client_evidence(archives[0], "4.4")) == missing_names
+
+
 def test_each_listing_of_a_name_needs_a_member_of_its_own():
     shutil.copytree("logs", "other/logs")
     pack_and_read("-g snapshot logs")
