@@ -9,6 +9,8 @@ import sys
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
+
 from scripts.long_forms import failure_pipe
 from scripts.long_forms.parts import run_part
 
@@ -23,11 +25,13 @@ def check_file(path: Path) -> Iterator[str]:
         with os.fdopen(reader, encoding="utf-8") as test_ids:
             for test_id in test_ids:
                 yield f"{test_id.rstrip()}: failed"
-        exit_code = process.wait()
     finally:
         # Ctrl-C has reached pytest too, which needs time to stop its nodes.
-        process.wait()
-    if exit_code:
+        exit_code = process.wait()
+    if exit_code == pytest.ExitCode.NO_TESTS_COLLECTED:
+        # As with a missing program, a pass would hide that nothing was checked.
+        yield f"{path}: no test ran, since the file is skipped as a whole or has no selected test"
+    elif exit_code:
         yield f"{path}: pytest ended with exit code {exit_code}"
 
 

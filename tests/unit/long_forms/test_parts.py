@@ -58,6 +58,13 @@ def test_form_of_test_files_resumes_at_the_interrupted_file_and_keeps_a_failure(
     assert "suite/test_0.py: pytest ended with exit code 1" in output
 
 
+def test_file_that_is_skipped_as_a_whole_is_reported_as_not_run(project):
+    (project.root / "suite").mkdir()
+    (project.root / "suite/test_0.py").write_text("import pytest\npytest.importorskip('no_such_module')\n")
+
+    assert "suite/test_0.py: no test ran" in project.run("NAME=by-file", exit_code=1)
+
+
 def test_interrupted_file_keeps_a_failure_that_does_not_recur(project):
     intermittent_test = "import os\ndef test_intermittent():\n    assert not os.path.exists('build/block')\n"
     (project.root / "suite").mkdir()
