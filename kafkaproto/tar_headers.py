@@ -1,13 +1,27 @@
-"""Reads the names in a tar archive as GNU tar does."""
+"""Recognizes the headers of a tar archive, and reads their names as GNU tar does."""
 
 from __future__ import annotations
 
+import re
 import tarfile
 from typing import Any, Self
 
+_TAR_MAGIC = re.compile(rb"(?s).{257}ustar")
 _NAME_FIELD = slice(0, 100)
 _MAGIC_FIELD = slice(257, 265)
 _GNU_MAGIC = b"ustar  \0"
+
+
+def is_tar_header(head: bytes) -> bool:
+    """Return whether a block has the magic or a valid checksum.
+
+    A label, a later volume and the format v7 have no magic.
+    """
+    try:
+        tarfile.TarInfo.frombuf(head, "utf-8", "replace")
+    except tarfile.HeaderError:
+        return bool(_TAR_MAGIC.match(head))
+    return True
 
 
 class TarHeader(tarfile.TarInfo):

@@ -23,7 +23,7 @@ from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.records.state_files import LEADER_EPOCHS_FILE, META_PROPERTIES_FILE, QUORUM_STATE_FILE
-from kafkaproto.tar_headers import TarHeader
+from kafkaproto.tar_headers import TarHeader, is_tar_header
 
 MAX_UNPACKED_BYTES = 8 * 1024**3
 """By default Kafka retains 100 MB of metadata beside an active segment of up to 1 GiB."""
@@ -166,7 +166,7 @@ def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
 
 
 def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
-    """Iterate over the members. Raises EOFError after the last one if the archive is truncated."""
+    """Iterate over the members. Raises an error after the last one if the archive is truncated or goes on."""
     earlier_members: dict[PurePosixPath, _Member] = {}
     for info in tar:
         path = PurePosixPath(info.name)
@@ -187,3 +187,8 @@ def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
     end_marker = bytes(tarfile.BLOCKSIZE)
     if not trailer.startswith(end_marker):
         raise EOFError("the end marker is missing")
+
+    # tarfile also ignores a second archive, which may have newer segments. A script's output there is harmless.
+    blocks = (trailer[start : start + tarfile.BLOCKSIZE] for start in range(0, len(trailer), tarfile.BLOCKSIZE))
+    if any(map(is_tar_header, blocks)):
+        raise tarfile.ReadError("files follow the end marker; if it was joined with cat, unpack it with tar -xi first")

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import posixpath
-import re
 import stat
 import tarfile
 import zipfile
@@ -14,7 +13,6 @@ from typing import IO, Any, NamedTuple
 
 from kafkaproto.tar_headers import TarHeader
 
-_TAR_MAGIC = re.compile(rb"(?s).{257}ustar")
 _TAR_LABEL = b"V"
 _TAR_CONTINUED_FILE = b"M"
 _TAR_INCREMENTAL_DIRECTORY = b"D"
@@ -53,18 +51,6 @@ class Member(NamedTuple):
     """The entries of a directory that the archive should contain."""
     omitted_names: tuple[str, ...] = ()
     """The entries of a directory that the archive has left out."""
-
-
-def is_tar_header(head: bytes) -> bool:
-    """Return whether a block has the magic or a valid checksum.
-
-    A label, a later volume and the format v7 have no magic.
-    """
-    try:
-        tarfile.TarInfo.frombuf(head, "utf-8", "replace")
-    except tarfile.HeaderError:
-        return bool(_TAR_MAGIC.match(head))
-    return True
 
 
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:

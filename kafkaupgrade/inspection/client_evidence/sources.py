@@ -18,12 +18,12 @@ from functools import partial
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
+from kafkaproto.tar_headers import is_tar_header
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.inspection.client_evidence.archive_index import ArchiveIndex
 from kafkaupgrade.inspection.client_evidence.archives import (
     Member,
     UnreadPartError,
-    is_tar_header,
     iter_tar_members,
     iter_zip_members,
 )

@@ -72,6 +72,20 @@ def test_truncated_archive_is_rejected(data_directory, tmp_path, archive_format)
         load_and_verify(archive)
 
 
+@pytest.mark.parametrize("archive_format", ["tar", "gztar", "bztar", "xztar"])
+def test_tar_that_is_followed_by_another_is_rejected(data_directory, tmp_path, archive_format):
+    archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
+    save(archive, archive.read_bytes() * 2)
+    with pytest.raises(DirectoryError, match="files follow the end marker"):
+        load_and_verify(archive)
+
+
+def test_text_after_a_tar_is_ignored(data_directory, tmp_path):
+    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
+    save(archive, archive.read_bytes() + b"the backup is complete\n")
+    assert load_and_verify(archive) == CLUSTER_ID
+
+
 @pytest.fixture
 def snapshot(data_directory, tmp_path):
     """The snapshot that the mock writes when it loads the sample into a data directory of its own."""
