@@ -51,7 +51,10 @@ _UNREAD_PART = (
     "unpack volumes first, and pass joined files separately"
 )
 _OUTSIDE_LINK = "it is a link that leads out of the archive; pack its target instead, with tar -h or zip without -y"
-_ONLY_LISTED = "the incremental archive lists it, but does not contain it; pack the logs without -g"
+_ONLY_LISTED = (
+    "the incremental archive lists it, but does not contain it; "
+    "make sure that it is readable and not excluded, and pack the logs without -g"
+)
 
 
 class Source(NamedTuple):
