@@ -30,7 +30,7 @@ def check_file(path: Path) -> Iterator[str]:
         exit_code = process.wait()
     if exit_code == pytest.ExitCode.NO_TESTS_COLLECTED:
         # As with a missing program, a pass would hide that nothing was checked.
-        yield f"{path}: no test ran, since the file is skipped as a whole or has no selected test"
+        yield f"{path}: no test ran, since the file is skipped at import or has no selected test"
     elif exit_code:
         yield f"{path}: pytest ended with exit code {exit_code}"
 

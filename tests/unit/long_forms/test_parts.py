@@ -58,7 +58,7 @@ def test_form_of_test_files_resumes_at_the_interrupted_file_and_keeps_a_failure(
     assert "suite/test_0.py: pytest ended with exit code 1" in output
 
 
-def test_file_that_is_skipped_as_a_whole_is_reported_as_not_run(project):
+def test_file_that_is_skipped_at_import_is_reported_as_not_run(project):
     (project.root / "suite").mkdir()
     (project.root / "suite/test_0.py").write_text("import pytest\npytest.importorskip('no_such_module')\n")
 
