@@ -166,7 +166,10 @@ def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
 
 
 def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
-    """Iterate over the members. Raises an error after the last one if the archive is truncated or goes on."""
+    """Yield the members, and then raise an error if the archive is truncated, or another archive follows it.
+
+    That one is noticed only if it begins at a block boundary within `_MAX_TRAILER_BYTES`.
+    """
     earlier_members: dict[PurePosixPath, _Member] = {}
     for info in tar:
         path = PurePosixPath(info.name)
@@ -191,4 +194,4 @@ def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
     # tarfile also ignores a second archive, which may have newer segments. A script's output there is harmless.
     blocks = (trailer[start : start + tarfile.BLOCKSIZE] for start in range(0, len(trailer), tarfile.BLOCKSIZE))
     if any(map(is_tar_header, blocks)):
-        raise tarfile.ReadError("files follow the end marker; if it was joined with cat, unpack it with tar -xi first")
+        raise tarfile.ReadError("files follow the end marker; if it was joined with cat, unpack it with tar -xif FILE")
