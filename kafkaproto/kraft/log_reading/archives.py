@@ -23,7 +23,7 @@ from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.records.state_files import LEADER_EPOCHS_FILE, META_PROPERTIES_FILE, QUORUM_STATE_FILE
-from kafkaproto.tar_headers import TarHeader, is_tar_header
+from kafkaproto.tar_headers import TarHeader
 
 MAX_UNPACKED_BYTES = 8 * 1024**3
 """By default Kafka retains 100 MB of metadata beside an active segment of up to 1 GiB."""
@@ -32,7 +32,6 @@ MAX_MEMBERS = 100_000
 
 _ZIP_MAGIC = b"PK"
 _MAX_LISTED_PATHS = 5
-_MAX_TRAILER_BYTES = 1024 * 1024
 
 _DAMAGE_ERRORS = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError)
 """What the archive modules raise for invalid data. zipfile raises RuntimeError for an encrypted member."""
@@ -45,7 +44,9 @@ class _Member(NamedTuple):
     path: PurePosixPath
     size: int
     open: Callable[[], IO[bytes] | None] | None
-    """Opens the content. It is ``None`` for a tar member that is neither a regular file nor a hard link to one."""
+    """Opens the content. Of a tar archive, only the regular files and the hard links to them can be opened."""
+    is_in_later_archive: bool = False
+    """Whether it follows the end marker of a tar archive, as after ``cat``."""
 
 
 class Unpacked:
@@ -111,6 +112,10 @@ class Unpacked:
             target = self._choose_target(member.path, partition)
             if target is None:
                 continue
+            # Ignoring it could lose newer metadata, and unpacking it could mix the files of two nodes.
+            if member.is_in_later_archive:
+                reason = f"joins several archives, and a later one has {member.path.name}; pack one log directory alone"
+                raise DirectoryError(self._source, reason)
             content = None if member.open is None else member.open()
             if content is None:
                 reason = f"{member.path.name} is a link or special file; expected a regular file"
@@ -166,10 +171,7 @@ def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
 
 
 def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
-    """Yield the members, and then raise an error if the archive is truncated, or another archive follows it.
-
-    That one is noticed only if it begins at a block boundary within `_MAX_TRAILER_BYTES`.
-    """
+    """Yield the members, also of archives that follow the first. Raises EOFError if the first is truncated."""
     earlier_members: dict[PurePosixPath, _Member] = {}
     for info in tar:
         path = PurePosixPath(info.name)
@@ -186,12 +188,12 @@ def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
     # tarfile stops silently at a truncated header, which would lose the newest segments.
     assert tar.fileobj is not None
     tar.fileobj.seek(tar.offset)
-    trailer = tar.fileobj.read(_MAX_TRAILER_BYTES)
     end_marker = bytes(tarfile.BLOCKSIZE)
-    if not trailer.startswith(end_marker):
+    if tar.fileobj.read(len(end_marker)) != end_marker:
         raise EOFError("the end marker is missing")
 
-    # tarfile also ignores a second archive, which may have newer segments. A script's output there is harmless.
-    blocks = (trailer[start : start + tarfile.BLOCKSIZE] for start in range(0, len(trailer), tarfile.BLOCKSIZE))
-    if any(map(is_tar_header, blocks)):
-        raise tarfile.ReadError("files follow the end marker; if it was joined with cat, unpack it with tar -xif FILE")
+    # This skips each block that is no header, such as padding or a script's output.
+    tar.offset += len(end_marker)
+    tar.ignore_zeros = True
+    while later_info := tar.next():
+        yield _Member(PurePosixPath(later_info.name), later_info.size, open=None, is_in_later_archive=True)

@@ -18,7 +18,9 @@ from tests.unit.user_files.samples import save
 
 REGISTERED_IDS = [1, 2, 3, 9990, 9991]
 """The controllers that `write_cluster_directory` registers."""
-every_format = pytest.mark.parametrize("archive_format", ["zip", "tar", "gztar", "bztar", "xztar"])
+TAR_FORMATS = ["tar", "gztar", "bztar", "xztar"]
+every_tar_format = pytest.mark.parametrize("archive_format", TAR_FORMATS)
+every_format = pytest.mark.parametrize("archive_format", ["zip", *TAR_FORMATS])
 
 
 @pytest.fixture
@@ -72,12 +74,28 @@ def test_truncated_archive_is_rejected(data_directory, tmp_path, archive_format)
         load_and_verify(archive)
 
 
-@pytest.mark.parametrize("archive_format", ["tar", "gztar", "bztar", "xztar"])
-def test_tar_that_is_followed_by_another_is_rejected(data_directory, tmp_path, archive_format):
+@every_tar_format
+def test_tar_that_is_followed_by_more_metadata_is_rejected(data_directory, tmp_path, archive_format):
     archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
     save(archive, archive.read_bytes() * 2)
-    with pytest.raises(DirectoryError, match="files follow the end marker"):
+    with pytest.raises(DirectoryError, match="joins several archives"):
         load_and_verify(archive)
+
+
+def test_metadata_is_noticed_after_long_padding_and_another_tar(data_directory, tmp_path):
+    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
+    topic = Path(shutil.make_archive(tmp_path / "topic", "tar", data_directory, "orders-0"))
+    save(archive, archive.read_bytes() + bytes(2 * 1024**2) + topic.read_bytes() + archive.read_bytes())
+    with pytest.raises(DirectoryError, match="joins several archives"):
+        load_and_verify(archive)
+
+
+@every_tar_format
+def test_tar_that_is_followed_by_other_files_is_loaded(data_directory, tmp_path, archive_format):
+    archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
+    topic = Path(shutil.make_archive(tmp_path / "topic", archive_format, data_directory, "orders-0"))
+    save(archive, archive.read_bytes() + topic.read_bytes())
+    assert load_and_verify(archive) == CLUSTER_ID
 
 
 def test_text_after_a_tar_is_ignored(data_directory, tmp_path):
