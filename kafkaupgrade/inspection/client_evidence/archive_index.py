@@ -56,7 +56,7 @@ class ArchiveIndex:
         Another member of that name may be the log of another broker.
         """
         # With overlapping arguments, tar lists a directory as left out although it packs it.
-        # A directory that another listing expects cannot be that one.
+        # So a packed directory makes up for an omission, unless another listing already accounts for it.
         unexpected_directories = self._incremental_directory_counts - self._listing_counts
         omitted_paths = self._omission_counts - unexpected_directories
         unpacked_paths = self._listing_counts - self._member_counts
