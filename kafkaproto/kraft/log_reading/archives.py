@@ -44,9 +44,7 @@ class _Member(NamedTuple):
     path: PurePosixPath
     size: int
     open: Callable[[], IO[bytes] | None] | None
-    """Opens the content. Of a tar archive, only the regular files and the hard links to them can be opened."""
-    is_in_later_archive: bool = False
-    """Whether it follows the end marker of a tar archive, as after ``cat``."""
+    """Opens the content. It is ``None`` for a tar member that is neither a regular file nor a hard link to one."""
 
 
 class Unpacked:
@@ -86,6 +84,7 @@ class Unpacked:
         elif tarfile.is_tarfile(source):
             with tarfile.open(source, tarinfo=TarHeader) as tar:
                 self._extract(_iter_tar_members(tar))
+                self._reject_later_log(tar)
         elif is_zip:
             with zipfile.ZipFile(source) as archive:
                 self._extract(_iter_zip_members(archive))
@@ -112,16 +111,27 @@ class Unpacked:
             target = self._choose_target(member.path, partition)
             if target is None:
                 continue
-            # Ignoring it could lose newer metadata, and unpacking it could mix the files of two nodes.
-            if member.is_in_later_archive:
-                reason = f"joins several archives, and a later one has {member.path.name}; pack one log directory alone"
-                raise DirectoryError(self._source, reason)
             content = None if member.open is None else member.open()
             if content is None:
                 reason = f"{member.path.name} is a link or special file; expected a regular file"
                 raise DirectoryError(self._source, reason)
             with content, target.open("wb") as file:
                 shutil.copyfileobj(content, file)
+
+    def _reject_later_log(self, tar: tarfile.TarFile) -> None:
+        """Raise ``DirectoryError`` if an archive after the first, as ``cat`` joins them, has a metadata log.
+
+        Ignoring that log could lose newer records, and unpacking it could mix the files of two nodes.
+        """
+        # This skips each block that is no header, such as the end marker or a script's output.
+        tar.ignore_zeros = True
+        while info := tar.next():
+            path = PurePosixPath(info.name)
+            if _belongs_to_metadata_log(path):
+                reason = f"joins several archives, and a later one has {path.name}; pack one log directory alone"
+                raise DirectoryError(self._source, reason)
+            # tarfile keeps each header, and `MAX_MEMBERS` does not bound these.
+            tar.members.clear()  # type: ignore[attr-defined]
 
     def _collect_members(self, listing: Iterable[_Member]) -> list[_Member]:
         """Return all members. Raises ``DirectoryError`` as soon as their size or number exceeds its limit."""
@@ -163,6 +173,13 @@ def _is_segment_or_snapshot(path: PurePosixPath) -> bool:
     return segment_base_offset(Path(path.name)) is not None or snapshot_id(Path(path.name)) is not None
 
 
+def _belongs_to_metadata_log(path: PurePosixPath) -> bool:
+    if segment_base_offset(Path(path.name)) is not None:
+        # Topics have segments too. A segment without a directory could be either.
+        return path.parent.name in (METADATA_PARTITION, "")
+    return path.name == QUORUM_STATE_FILE or snapshot_id(Path(path.name)) is not None
+
+
 def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
     for info in archive.infolist():
         # Some Windows tools write backslashes as path separators.
@@ -171,7 +188,7 @@ def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
 
 
 def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
-    """Yield the members, also of archives that follow the first. Raises EOFError if the first is truncated."""
+    """Iterate over the members. Raises EOFError after the last one if the archive is truncated."""
     earlier_members: dict[PurePosixPath, _Member] = {}
     for info in tar:
         path = PurePosixPath(info.name)
@@ -191,9 +208,3 @@ def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
     end_marker = bytes(tarfile.BLOCKSIZE)
     if tar.fileobj.read(len(end_marker)) != end_marker:
         raise EOFError("the end marker is missing")
-
-    # This skips each block that is no header, such as padding or a script's output.
-    tar.offset += len(end_marker)
-    tar.ignore_zeros = True
-    while later_info := tar.next():
-        yield _Member(PurePosixPath(later_info.name), later_info.size, open=None, is_in_later_archive=True)

@@ -90,9 +90,19 @@ def test_metadata_is_noticed_after_long_padding_and_another_tar(data_directory, 
         load_and_verify(archive)
 
 
+@pytest.mark.parametrize("name", [f"{0:020}.log", "renamed/quorum-state", f"renamed/{9:020}-{1:010}.checkpoint"])
+def test_later_metadata_is_noticed_outside_a_directory_of_its_usual_name(data_directory, tmp_path, name):
+    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
+    save(archive, archive.read_bytes() + tarfile.TarInfo(name).tobuf())
+    with pytest.raises(DirectoryError, match="joins several archives"):
+        load_and_verify(archive)
+
+
 @every_tar_format
-def test_tar_that_is_followed_by_other_files_is_loaded(data_directory, tmp_path, archive_format):
-    archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
+@pytest.mark.parametrize("packed_directory", [".", METADATA_PARTITION])
+def test_tar_that_is_followed_by_a_topic_is_loaded(data_directory, tmp_path, archive_format, packed_directory):
+    shutil.copy(data_directory / "meta.properties", data_directory / METADATA_PARTITION)
+    archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory / packed_directory))
     topic = Path(shutil.make_archive(tmp_path / "topic", archive_format, data_directory, "orders-0"))
     save(archive, archive.read_bytes() + topic.read_bytes())
     assert load_and_verify(archive) == CLUSTER_ID
