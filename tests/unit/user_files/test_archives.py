@@ -108,6 +108,15 @@ def test_tar_that_is_followed_by_a_topic_is_loaded(data_directory, tmp_path, arc
     assert load_and_verify(archive) == CLUSTER_ID
 
 
+def test_later_tar_that_is_cut_off_inside_a_file_is_rejected(data_directory, tmp_path):
+    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
+    member = tarfile.TarInfo("server.log")
+    member.size = 1_000
+    save(archive, archive.read_bytes() + member.tobuf() + b"the first line\n")
+    with pytest.raises(DirectoryError, match="truncated"):
+        load_and_verify(archive)
+
+
 def test_text_after_a_tar_is_ignored(data_directory, tmp_path):
     archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
     save(archive, archive.read_bytes() + b"the backup is complete\n")
