@@ -130,7 +130,7 @@ class Unpacked:
             if _belongs_to_metadata_log(path):
                 reason = f"joins several archives, and a later one has {path.name}; pack one log directory alone"
                 raise DirectoryError(self._source, reason)
-            # tarfile keeps each header, and `MAX_MEMBERS` does not bound these.
+            # This bounds the memory, since tarfile keeps each header. Its type stubs omit the list.
             tar.members.clear()  # type: ignore[attr-defined]
 
     def _collect_members(self, listing: Iterable[_Member]) -> list[_Member]:
