@@ -1,6 +1,6 @@
 name: Release
 
-# A tag such as v0.8.0 publishes that version. docs/dev/building.md says what this needs, and that it never ran so far.
+# A tag such as v0.9.0 publishes that version. docs/dev/building.md says what this needs, and that it never ran so far.
 on:
   push:
     tags: ["v*"]

@@ -5,6 +5,7 @@ To pin the next release, run these commands in a checkout of its commit, with ``
     python -m tests.compatibility.public_surface > tests/compatibility/surfaces/$R.json
     python -m tests.compatibility.data_directories tests/compatibility/data/$R.tar.gz
     python -m tests.compatibility.state_files > tests/compatibility/data/state-files/$R.json
+    python -m tests.compatibility.loss_states > tests/compatibility/data/loss-states/$R.json
     python -m tests.compatibility.record $R
 
 Before you record, add cases for what the release newly offers. For a new version of the state file, also store one that

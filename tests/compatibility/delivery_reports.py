@@ -40,3 +40,18 @@ def record_ordering() -> dict[str, Any]:
     )
     report = Report([], results, seconds=1.0, record_count=3, coverage=coverage)
     return {"one key": mask(json.loads(json.dumps(report.as_json())), DELIVERY_PROSE)}
+
+
+def record_risks() -> dict[str, Any]:
+    """Return the report of a trial that has ended early, with a lost input and with each value of ``--fail-on``."""
+    # The other recorders also run in releases that lack this module.
+    from mockcontroller.failure_points.cases.risks import NamedInput, Risk, RiskCode
+
+    baseline = build_baseline(build_run("ab", inputs="ab"))
+    result = report_run(build_case("drop=before@Produce#1"), build_run("a", inputs="ab"), baseline).result
+    named_input = NamedInput("orders", 0, 1, "key", "OffsetCommit#1")
+    risks = {code: Risk(code, "message", [result.name], [named_input], fails=True) for code in RiskCode}
+    report = Report([], [result], seconds=1.0, record_count=2, not_run=["crash@Produce#1"], error="interrupted")
+    results = {"lost input": mask(report.as_json(), DELIVERY_PROSE)}
+    results |= {code: report._replace(risks=[risk]).as_json()["risks"] for code, risk in risks.items()}
+    return json.loads(json.dumps(results))

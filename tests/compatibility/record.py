@@ -28,6 +28,7 @@ RECORDERS = {
     "listener_gates": "listener_gates:record_listener_gates",
     "ordering": "delivery_reports:record_ordering",
     "producer_state": "inspection_tools:record_producer_state",
+    "risks": "delivery_reports:record_risks",
     "scenarios": "scenario_files:record_scenarios",
     "servers": "servers:record_servers",
     "stale_reads": "stale_reads:record_stale_reads",

@@ -9,6 +9,7 @@ from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS, UNSEEN_PROCES
 from kafkaupgrade.rollout.state.state_file import read_state, write_state
 from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
 from kafkaupgrade.rollout.verification.coverage import find_limit
+from tests.compatibility import loss_states
 from tests.compatibility.recordings import find_differences
 from tests.compatibility.state_files import resume
 
@@ -24,6 +25,13 @@ Modelled nodes respond to no request, so their rollouts leave parts empty, such 
 """
 FILLED_VERSION_4 = FILLED_STATE.with_name("da5fcd4_filled_state.json")
 """The same for 0.7.0. Its account has each gap that a later run must recognize by its words."""
+FILLED_VERSION_4_FILES = [FILLED_VERSION_4, FILLED_STATE.with_name("e7c94b4_filled_state.json")]
+"""The file of 0.8.0 adds the records of first offsets, of voters and of certificates."""
+LOSS_STATES = {
+    (path.stem, history): stage
+    for path in sorted(Path(__file__).parent.glob("data/loss-states/*.json"))
+    for history, stage in json.loads(path.read_text()).items()
+}
 
 
 @pytest.mark.parametrize("name", STAGES)
@@ -39,6 +47,7 @@ def test_released_state_file_resumes_with_the_same_changes_and_endings(name, tmp
         ("8f642ac", {"launched", "returned", "failed"}, set()),
         ("f9445b3", {"queued", "launched", "returned", "failed"}, {"replaced_goals"}),
         ("da5fcd4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
+        ("e7c94b4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
     ],
 )
 def test_released_state_files_have_each_stage_and_fill_each_part(
@@ -76,12 +85,20 @@ def test_filled_state_file_gives_a_valid_record_to_each_check_of_its_release() -
     assert evidence.keys() == {"configs", "data", "listeners", "leadership", "coordinators"}
 
 
-def test_filled_file_of_version_4_has_valid_records_and_keeps_every_value(tmp_path: Path) -> None:
+@pytest.mark.parametrize("released", FILLED_VERSION_4_FILES, ids=lambda path: path.stem)
+def test_filled_file_of_version_4_has_valid_records_and_keeps_every_value(released: Path, tmp_path: Path) -> None:
     path = tmp_path / "state.json"
 
-    write_state(path, read_state(FILLED_VERSION_4, RECORD_TYPES))
+    write_state(path, read_state(released, RECORD_TYPES))
 
-    assert json.loads(path.read_text()) == json.loads(FILLED_VERSION_4.read_text())
+    assert json.loads(path.read_text()) == json.loads(released.read_text())
+
+
+@pytest.mark.parametrize(("release", "history"), LOSS_STATES)
+def test_released_state_file_with_a_loss_resumes_with_the_same_endings(release, history):
+    released = LOSS_STATES[release, history]
+
+    assert loss_states.resume(history, released["file"])["endings"] == released["endings"]
 
 
 def test_released_gaps_are_recognized_however_this_release_words_them() -> None:
