@@ -5,7 +5,6 @@ from __future__ import annotations
 import io
 import json
 import os
-import shlex
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
@@ -23,6 +22,7 @@ from mockcontroller.failure_points.process.client_output import strip_control_co
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.results import WIDE, Report
+from mockcontroller.failure_points.report.shell_quoting import quote_command
 
 
 class TolerantStream(io.TextIOBase):
@@ -81,8 +81,8 @@ class ReportOptions(NamedTuple):
         """Write each requested file. Returns an error for each that has failed."""
         errors = []
         writers: dict[str, Callable[[str], None]] = {
-            "--junit-xml": partial(write_junit, report, name=shlex.join(command)),
-            "--html": partial(write_page, report, title=shlex.join(command), commands=report.commands or {}),
+            "--junit-xml": partial(write_junit, report, name=quote_command(command)),
+            "--html": partial(write_page, report, title=quote_command(command), commands=report.commands or {}),
         }
         for option, path in self._paths.items():
             try:

@@ -97,6 +97,19 @@ def _check_result(result: Result, report: Report) -> None:
     if not result.is_counted:
         pytest.skip(describe_result(result))
     if not result.right:
-        command = [] if report.commands is None else [report.commands[result.name]]
-        lines = (describe_result(result), *result.difference, *result.explanation, *command, result.output)
+        rerun_lines = _list_rerun_lines(result, report)
+        lines = (describe_result(result), *result.difference, *result.explanation, *rerun_lines, result.output)
         pytest.fail("\n".join(lines), pytrace=False)
+
+
+def _list_rerun_lines(result: Result, report: Report) -> list[str]:
+    """Return the lines that say how to run a case again. A test passes its options as keywords."""
+    from mockcontroller.failure_points.report.reruns import describe_rerun, select_case
+
+    if report.commands is None:
+        return []
+    rerun = describe_rerun(report, result, report.commands[result.name])
+    if not rerun.advice:
+        return rerun.list_lines()
+    keywords = ", ".join(f"{name}={value!r}" for name, value in select_case(result).items())
+    return [*rerun.list_lines(), f"as keywords of every_fault: {keywords}"]

@@ -8,15 +8,13 @@ from os import PathLike
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.model.settings import COMMAND_SETTINGS, REPEATED_SETTINGS
+from mockcontroller.failure_points.report.reruns import CASE_OPTIONS, list_case_arguments
 from mockcontroller.options.table import OPTIONS, YES_OR_NO, flag
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report.results import Report
 
-_INTERMITTENT_REPEAT = 10
-"""The ``--repeat`` value that the report suggests for reproducing an intermittent failure."""
-
-_OPTIONS_NOT_RERUN = ("--faults", "--pairs", "--repeat", "--format", "--junit-xml", "--html")
+_OPTIONS_NOT_RERUN = (*CASE_OPTIONS, "--format", "--junit-xml", "--html")
 """The options that select cases or reports. The command line that reruns a single case omits them."""
 
 
@@ -25,10 +23,7 @@ def format_rerun_commands(report: Report, own_arguments: Sequence[str], command:
     kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
     commands = {}
     for result in report.results:
-        arguments = ["mock-controller", "every-fault", "--faults", result.name]
-        if result.wrong != result.tries:
-            # An intermittent failure needs several runs to reproduce.
-            arguments += ["--repeat", str(_INTERMITTENT_REPEAT)]
+        arguments = ["mock-controller", "every-fault", *list_case_arguments(result)]
         commands[result.name] = shlex.join([*arguments, *kept_arguments, "--", *command])
     return commands
 

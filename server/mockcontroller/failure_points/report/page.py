@@ -34,7 +34,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 <body>
 <main>
   <h1 class="{verdict.tone}">{escape(verdict.text)}</h1>
-  <p><code>{escape(title)}</code></p>
+  <p><code class="title">{escape(title)}</code></p>
   {render_report(report, commands)}
 </main>
 </body>

@@ -193,7 +193,10 @@ class Report(NamedTuple):
     error: str | None = None
     """Why the run is no proof: it was interrupted, or with real brokers no fault triggered or the cluster failed."""
     commands: Mapping[str, str] | None = None
-    """The command that reproduces each case, by its name. There is none if the client is a function."""
+    """The command that reproduces each case, by its name. There is none if the client is a function.
+
+    It includes any ``--setup``, so run it only in the environment of the trial.
+    """
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""
     advisories: Sequence[Result] = ()
@@ -202,6 +205,8 @@ class Report(NamedTuple):
     """The names of the cases that have no result, since the trial has ended early."""
     risks: Sequence[Risk] = ()
     """With real brokers, what can be a loss, and only the user can judge."""
+    has_application_setup: bool = False
+    """With real brokers, whether the trial has a setup. The reports then print only the options that select a case."""
 
     @property
     def judged(self) -> list[str]:

@@ -19,6 +19,7 @@ from mockcontroller.failure_points.report.headline import (
     qualify_verdict,
     state_verdict,
 )
+from mockcontroller.failure_points.report.reruns import Rerun, describe_rerun
 from mockcontroller.failure_points.report.results import MAX_SHOWN_ITEMS, Report, Result, describe_result
 
 if TYPE_CHECKING:
@@ -30,11 +31,16 @@ _STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUT
 
 def print_report(report: Report, console: Console, commands: Mapping[str, str]) -> None:
     """Print a report. ``commands`` reproduce each case, by its name."""
+    reruns = {
+        result.name: describe_rerun(report, result, commands[result.name], console.encoding)
+        for result in report.wrong
+        if commands
+    }
     if report.record_count is None:
-        blocks = _list_admin_blocks(report, commands)
+        blocks = _list_admin_blocks(report, reruns)
         tone = Tone.BAD if report.wrong or report.error else Tone.GOOD
     else:
-        blocks = _list_application_lines(report, commands, console.width)
+        blocks = _list_application_lines(report, reruns, console.width)
         tone = state_verdict(report).tone
     for block in blocks:
         # A line that the terminal wraps can still be copied whole.
@@ -42,25 +48,25 @@ def print_report(report: Report, console: Console, commands: Mapping[str, str]) 
     console.print(Text(report.format_totals(), f"bold {_STYLES[tone]}"), soft_wrap=True)
 
 
-def _list_admin_blocks(report: Report, commands: Mapping[str, str]) -> Iterator[Text | Table]:
+def _list_admin_blocks(report: Report, reruns: Mapping[str, Rerun]) -> Iterator[Text | Table]:
     cells = {result.case[0].headings: _format_cell(result) for result in report.results if len(result.case) == 1}
     for result in report.advisories:
         cells[result.case[0].headings] = _format_cell(result) if result.right else Text("warning", "yellow")
     if cells:
         yield _build_table(cells)
     for result in report.wrong:
-        yield from _list_case_lines(result, commands)
+        yield from _list_case_lines(result, reruns)
     yield from (Text(f"\n{note}", "yellow") for note in report.notes)
     yield Text()
 
 
-def _list_application_lines(report: Report, commands: Mapping[str, str], width: int) -> Iterator[Text]:
+def _list_application_lines(report: Report, reruns: Mapping[str, Rerun], width: int) -> Iterator[Text]:
     verdict = state_verdict(report)
     yield Text(verdict.text, f"bold {_STYLES[verdict.tone]}")
     if qualification := " ".join(qualify_verdict(report)):
         yield Text(strip_control_codes(qualification))
     for result in report.wrong:
-        yield from _list_case_lines(result, commands)
+        yield from _list_case_lines(result, reruns)
     for risk in report.risks:
         yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.message)
     if report.results:
@@ -72,7 +78,7 @@ def _list_application_lines(report: Report, commands: Mapping[str, str], width: 
     yield from map(Text, report.coverage_lines)
 
 
-def _list_case_lines(result: Result, commands: Mapping[str, str]) -> Iterator[Text]:
+def _list_case_lines(result: Result, reruns: Mapping[str, Rerun]) -> Iterator[Text]:
     yield Text()
     yield Text(f"{result.name}: {describe_result(result)}", "red")
     if result.delivery is None:
@@ -82,8 +88,8 @@ def _list_case_lines(result: Result, commands: Mapping[str, str]) -> Iterator[Te
         yield from (Text(f"  {line}", "bold") for line in result.difference)
     yield from (Text(f"  {line}", "dim") for line in label_last_lines(result.output))
     yield from (Text(f"  {line}") for line in result.explanation)
-    if commands:
-        yield Text(f"  {commands[result.name]}")
+    if reruns:
+        yield from (Text(f"  {line}") for line in reruns[result.name].list_lines())
 
 
 def _list_cases(report: Report, width: int) -> Iterator[Text]:

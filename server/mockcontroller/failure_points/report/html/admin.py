@@ -14,6 +14,7 @@ from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.process.client_output import label_last_lines
 from mockcontroller.failure_points.report.html.run_details import render_output, render_requests
+from mockcontroller.failure_points.report.reruns import Rerun, describe_rerun
 from mockcontroller.failure_points.report.results import OFFLINE, OFFLINE_MEANING, Report, Result, describe_result
 
 _SEVERITIES = {
@@ -47,7 +48,8 @@ def render_admin_report(report: Report, commands: Mapping[str, str]) -> str:
         for case_index in range(len(report.results))
     )
     cases = "".join(
-        _render_case(case_index, result, commands[result.name]) for case_index, result in enumerate(report.results)
+        _render_case(case_index, result, describe_rerun(report, result, commands[result.name]))
+        for case_index, result in enumerate(report.results)
     )
     case_count = format_count(len(report.results), "case")
     return f"""
@@ -114,7 +116,7 @@ def _render_link(case_index: int, result: Result) -> str:
     return f'<a id="cell-{case_index}" class="badge {severity}" href="#case-{case_index}">{result.shown}</a>'
 
 
-def _render_case(case_index: int, result: Result, command: str) -> str:
+def _render_case(case_index: int, result: Result, rerun: Rerun) -> str:
     evidence = "\n".join((*result.difference, *label_last_lines(result.output)))
     severity = _get_severity(result)
     return f"""
@@ -124,7 +126,7 @@ def _render_case(case_index: int, result: Result, command: str) -> str:
     <pre>{escape(evidence)}</pre>
     {render_output(result)}
     <h3>To reproduce</h3>
-    <pre>{escape(command)}</pre>
+    <pre>{escape(rerun.shell_text)}</pre>
     <h3>Requests</h3>
     {render_requests(result)}
   </section>"""

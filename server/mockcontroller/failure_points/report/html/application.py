@@ -10,6 +10,7 @@ from mockcontroller.failure_points.process.client_output import label_last_lines
 from mockcontroller.failure_points.report.headline import Tone, explain_case, label_result, qualify_verdict
 from mockcontroller.failure_points.report.html.chart import render_chart
 from mockcontroller.failure_points.report.html.run_details import render_output, render_requests
+from mockcontroller.failure_points.report.reruns import Rerun, describe_rerun
 from mockcontroller.failure_points.report.results import Report, Result, describe_result
 
 if TYPE_CHECKING:
@@ -22,7 +23,7 @@ def render_application_report(report: Report, commands: Mapping[str, str]) -> st
     items = []
     for index, result in enumerate(report.results):
         summary = _render_summary(result, report)
-        run = _render_run(result, commands[result.name])
+        run = _render_run(result, describe_rerun(report, result, commands[result.name]))
         if result.right:
             items.append(f"<li><details><summary>{summary}</summary>{run}</details></li>")
         else:
@@ -48,7 +49,7 @@ def _render_summary(result: Result, report: Report) -> str:
     return f'<span class="result {label.tone}">{label.text}</span> {escape(explain_case(result))} {name}'
 
 
-def _render_run(result: Result, command: str) -> str:
+def _render_run(result: Result, rerun: Rerun) -> str:
     cause = result.delivery.cause if result.delivery is not None else ""
     advice = f"<p><strong>Usual cause:</strong> {escape(cause)}</p>" if cause else ""
     return f"""
@@ -57,8 +58,8 @@ def _render_run(result: Result, command: str) -> str:
     {render_chart(result.events)}
     {advice}
     {_render_lines(label_last_lines(result.output), "muted")}
-    <p><strong>To reproduce:</strong></p>
-    <pre class="command">{escape(command)}</pre>
+    <p><strong>To reproduce:</strong> {escape(rerun.advice)}</p>
+    <pre class="command">{escape(rerun.shell_text)}</pre>
     {render_output(result)}
     <details class="more"><summary>Requests around the fault</summary>{render_requests(result)}</details>"""
 
