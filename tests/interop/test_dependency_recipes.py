@@ -2,11 +2,13 @@
 
 import os
 import re
+import shlex
 import subprocess
 
 import pytest
 
 from mockcontroller.real_kafka.process import reserve_port
+from tests.clients.databases import start_postgres
 from tests.clients.dependencies.catalog import SCENARIOS
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
 from tests.programs import require_program
@@ -24,6 +26,8 @@ READER_FILES = {
     "shop.py": "services/flask_shop.py",
 }
 """The files that the guide leaves to its reader."""
+USUAL_TABLES = {"invoices": "order_id", "orders": "id", "outbox": "order_id"}
+"""The tables of the reader's usual database, each with its column."""
 
 
 @pytest.fixture(scope="module")
@@ -57,6 +61,39 @@ def run_recipe(tmp_path, packages):
     return run
 
 
+@pytest.mark.parametrize("recipe", ["database.sh", "outbox.sh"])
+def test_command_of_a_recipe_cannot_reach_the_usual_database(recipe):
+    require_program("pg_virtualenv")
+    _, *body, _ = GUIDE_FILES[recipe].splitlines()
+    arguments = shlex.split(" ".join(line.removesuffix("\\") for line in body))
+    commands = [arguments[arguments.index(option) + 1] for option in ("--setup", "--output-command")]
+    # psql stands in for the service, since it reads the same variables.
+    service_prefix = arguments[arguments.index("--") + 1 : arguments.index("python")]
+    commands.append(shlex.join([*service_prefix, "psql", "-X", "-c", "DELETE FROM orders"]))
+
+    with start_postgres() as database:
+        for table, column in USUAL_TABLES.items():
+            creation = f"CREATE TABLE {table} AS SELECT generate_series(1, 1000)::text AS {column}"
+            subprocess.run(database.build_command(creation), check=True)
+        port = str(database.port)
+        environment = {
+            "PATH": PATH,
+            "PGHOST": "127.0.0.1",
+            "PGPORT": port,
+            "PGUSER": "postgres",
+            "PGDATABASE": "postgres",
+        }
+
+        for command in commands:
+            # LISTEN leads to the usual server, as it would if that were the TARGET.
+            shell = ["sh", "-c", command.replace("15432", port)]
+            process = subprocess.run(shell, env=environment, capture_output=True, text=True, check=False)
+            assert 'database "every_fault" does not exist' in process.stderr, command
+
+        for table in USUAL_TABLES:
+            assert subprocess.check_output(database.build_command(f"SELECT count(*) FROM {table}")) == b"1000\n"
+
+
 def test_sink_that_exits_at_an_error_only_repeats_a_row(run_recipe):
     faults = "crash-in-call@Dependency#1,outage@Dependency#1,lost-response@Dependency#1"
 
@@ -71,6 +108,9 @@ def test_sink_that_logs_an_error_loses_records(run_recipe):
 
     assert exit_code == 1, output
     assert "  20 lost: " in output
+    report, _, _server_log = output.partition("*** ")
+    assert "    --faults 'outage@Dependency#1'\n" in report
+    assert "DROP TABLE" not in report
 
 
 def test_api_client_that_retries_passes(run_recipe):
@@ -92,7 +132,7 @@ def test_outbox_passes_although_calls_fail(run_recipe):
 @pytest.mark.parametrize(
     ("recipe", "arguments", "replacement", "message"),
     [
-        ("database.sh", "--dsn=", ("env PGPORT=15432", ""), "the application sends nothing there"),
+        ("database.sh", "--dsn=", ("PGPORT=15432", ""), "the application sends nothing there"),
         ("database.sh", "--dsn=", ("-XAt", "-XAt -p 15432"), "--output-command: connects to"),
         ("database.sh", "--dsn=", ("$PGPORT", "18080"), "check that its server is running"),
         ("outbox.sh", "outbox --dsn=", ("sh call.sh", "false"), "--input-command exits with 1"),
