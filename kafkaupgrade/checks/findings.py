@@ -104,6 +104,8 @@ class Finding:
     """Whether it fails a gate however long the gate waits."""
     is_choice: bool = False
     """Whether the operator must choose between heeding and accepting this warning. The plan assumes the latter."""
+    is_for_manual_work: bool = False
+    """Whether only an operator who runs the plan's commands by hand needs this warning. ``apply`` does not print it."""
     source: str = ""
     """Where to read more than the rule's own source says, such as a KIP. ``--verbose`` shows it."""
     notice: str = ""

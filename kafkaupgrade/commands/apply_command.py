@@ -151,7 +151,7 @@ def _add_limit_options(group: argparse._ActionsContainer) -> None:
         "finished and verified, so leave room for one",
     )
     group.add_argument(
-        "--state-file",
+        gate_terms.STATE_FILE,
         metavar="FILE",
         default=RunOptions.state_file,
         help="what the next run needs to resume; default: %(default)s",

@@ -13,6 +13,7 @@ from datetime import UTC, datetime
 from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import visible
 from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.checks.findings import RuleResult
 from kafkaupgrade.commands.status_line import StatusLine
 from kafkaupgrade.commands.terminal import fit_paragraph, measure_width
 from kafkaupgrade.inspection.wait_clock import WaitStatus
@@ -95,7 +96,7 @@ class EventPrinter:
         terminal_width = measure_width(self._streams[0]) if self._streams else None
         width = terminal_width or document.WIDTH
         if event.plan is not None:
-            yield render_text(_hide_gates(event.plan), verbose=self._verbose, width=terminal_width)
+            yield render_text(_hide_manual_work(event.plan), verbose=self._verbose, width=terminal_width)
         elif event.kind is EventKind.WOULD_RESTART:
             if self._previous_kind is not event.kind:
                 yield "\nCOMMAND"
@@ -110,10 +111,14 @@ class EventPrinter:
             yield from _iter_progress_lines(event, now, terminal_width)
 
 
-def _hide_gates(plan: Assessment) -> Assessment:
-    """Leave out the commands of the gated steps, which would look like work for the operator."""
+def _hide_manual_work(plan: Assessment) -> Assessment:
+    """Leave out the commands of the gated steps, and the warnings about those, which would look like work to do."""
     steps = [replace(step, is_managed=True) if step.restarts or step.health else step for step in plan.checked_steps]
-    return replace(plan, steps=tuple(steps))
+    results = [
+        RuleResult(rule, tuple(finding for finding in findings if not finding.is_for_manual_work))
+        for rule, findings in plan.results
+    ]
+    return replace(plan, steps=tuple(steps), results=tuple(results))
 
 
 def _iter_progress_lines(event: Event, now: datetime, terminal_width: int | None) -> Iterator[str]:

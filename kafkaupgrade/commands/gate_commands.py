@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import argparse
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.tools.arguments import int32
@@ -13,11 +13,19 @@ from kafkaproto.tools.runner import ToolError, apply_connection_options, read_co
 from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.terminal import print_message
 from kafkaupgrade.facts import gate_terms
-from kafkaupgrade.facts.gate_terms import ONLY_LISTENER, UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
+from kafkaupgrade.facts.gate_terms import (
+    KEEP_RECORDS,
+    ONLY_LISTENER,
+    STATE_FILE,
+    UNSEEN_DIRECTORIES,
+    UNSEEN_TOPICS,
+    Tolerances,
+)
 
 if TYPE_CHECKING:
     from kafkaupgrade.assessment import Assessment
     from kafkaupgrade.facts.cluster import ClusterFacts
+    from kafkaupgrade.inspection.wait_clock import WaitClock
 
 PROGRAM = "kafka-upgrade"
 _UNSEEN_KINDS = (UNSEEN_TOPICS, UNSEEN_DIRECTORIES)
@@ -55,6 +63,7 @@ def add_stop_options(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="pass although the broker is still starting, or has a replica that is ending an outage",
     )
+    _add_record_options(parser, "pass only if the stop cannot elect a broker that has lost its oldest records")
     _add_common_options(parser)
 
 
@@ -86,7 +95,19 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
         default=0.0,
         help="pass only after being healthy for this long; a failure within --wait starts that time again",
     )
+    _add_record_options(parser, "pass only if no broker has lost its oldest records")
     _add_common_options(parser)
+
+
+def _add_record_options(parser: argparse.ArgumentParser, summary: str) -> None:
+    parser.add_argument(
+        KEEP_RECORDS, action="store_true", help=f"{summary}; as a leader, it makes the other replicas delete them too"
+    )
+    parser.add_argument(
+        STATE_FILE,
+        metavar="FILE",
+        help=f"with {KEEP_RECORDS}, a state file of apply, which has the losses that were found or accepted",
+    )
 
 
 def _add_common_options(parser: argparse.ArgumentParser) -> None:
@@ -144,9 +165,8 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
     """Run the gate, and print each distinct reason to wait. Raises ``ClientError``, ``GoalError`` or ``ToolError``."""
     from kafkaupgrade.commands.status_line import StatusLine
     from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
-    from kafkaupgrade.inspection.waiting import wait_for_gate, wait_until_passed_async
 
-    check = build_check(options)
+    wait = _build_wait(options)
     inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
     if options.command == "health" and options.only_listener:
         inputs["listener_node_ids"] = options.node_id
@@ -158,7 +178,7 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
         inputs["coordinator_ids"] = options.node_id
     with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
         if not options.wait and not options.stable_for:
-            return await wait_until_passed_async(check, **inputs, **callbacks)
+            return await wait(inputs | callbacks, WaitClock(""), lambda _: None)
 
         # Each round would repeat the notices, and the status line takes the place of the log's progress.
         notify = callbacks.pop("on_notice")
@@ -181,12 +201,38 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
                 print_line(status.describe())
 
         clock = WaitClock("reading the cluster", remind, status_line.show if status_line.is_terminal else None)
-        limits = {"wait_s": options.wait, "stable_for_s": options.stable_for}
         try:
             async with clock.running():
-                return await wait_for_gate(check, inputs | callbacks, clock, on_wait=print_reason, **limits)
+                return await wait(inputs | callbacks, clock, print_reason)
         finally:
             status_line.erase()
+
+
+def _build_wait(
+    options: argparse.Namespace,
+) -> Callable[[Mapping[str, Any], WaitClock, Callable[[str], object]], Awaitable[Assessment]]:
+    """Return the function that runs the gate's rounds. It takes the inputs, a clock, and the receiver of reasons."""
+    from kafkaupgrade.inspection.waiting import wait_for_gate
+
+    check = build_check(options)
+    limits = {"wait_s": options.wait, "stable_for_s": options.stable_for}
+    if options.state_file is not None and not options.keep_records:
+        raise ToolError(f"{STATE_FILE} needs {KEEP_RECORDS}")
+
+    async def wait(inputs: Mapping[str, Any], clock: WaitClock, on_wait: Callable[[str], object]) -> Assessment:
+        if not options.keep_records:
+            return await wait_for_gate(check, inputs, clock, on_wait=on_wait, **limits)
+
+        from kafkaupgrade.rollout.errors import RolloutError
+        from kafkaupgrade.rollout.record_gate import read_known_state, wait_for_record_gate
+
+        try:
+            state = read_known_state(options.state_file)
+            return await wait_for_record_gate(check, inputs, clock, state, on_wait=on_wait, **limits)
+        except RolloutError as error:
+            raise ToolError(str(error)) from None
+
+    return wait
 
 
 def build_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
@@ -201,7 +247,12 @@ def _build_listener_check(options: argparse.Namespace) -> Callable[[ClusterFacts
 
     if not options.node_id:
         raise ToolError(f"{ONLY_LISTENER} needs --node-id")
-    for option, value in (("--release-version", options.release_version), ("--expect-nodes", options.expect_nodes)):
+    unchecked = {
+        "--release-version": options.release_version,
+        "--expect-nodes": options.expect_nodes,
+        KEEP_RECORDS: options.keep_records,
+    }
+    for option, value in unchecked.items():
         if value:
             raise ToolError(f"{ONLY_LISTENER} would not check {option}, so run health again for that")
     names = [name for name, _ in options.only_listener]

@@ -16,6 +16,8 @@ DEFAULT_WAIT_S = 600
 """How long the gates of a plan wait."""
 
 ONLY_LISTENER = "--only-listener"
+KEEP_RECORDS = "--keep-records"
+STATE_FILE = "--state-file"
 
 # The entries of ``--accept-unseen`` besides node ids.
 UNSEEN_TOPICS = "topics"

@@ -10,7 +10,8 @@ from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S
 
 ACCEPT_FORMS = (
     "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
-    "listener=NAMES, verify=WHEN, recovering=NODES, restarted=NODES, new-directory=NODES or data-loss=NODES"
+    "listener=NAMES, verify=WHEN, recovering=NODES, restarted=NODES, new-directory=NODES, older-loss=NODES or "
+    "data-loss=NODES"
 )
 COMMAND_PLACEHOLDERS = ("node_id", "host", "roles", "release")
 RECOVERING = "recovering"

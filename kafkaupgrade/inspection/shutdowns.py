@@ -8,10 +8,10 @@ process registers before it is fenced at all. docs/dev/kafka-behaviour.md has th
 from __future__ import annotations
 
 import uuid
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from enum import Enum, auto
-from typing import Any
+from typing import Any, NamedTuple
 
 from kafkaproto import messages
 from kafkaproto.kraft.log_reading.errors import LoadError
@@ -40,6 +40,16 @@ class Shutdown(Enum):
     CRASH = auto()
 
 
+class StopRecord(NamedTuple):
+    """A broker's process at an offset of the metadata log, just before its stop."""
+
+    node_id: int
+    epoch: int
+    log_offset: int
+    led_partitions: Sequence[tuple[uuid.UUID, int]]
+    """The topic id and the index of each partition that the process led at that offset."""
+
+
 @dataclass
 class _Lifetimes:
     """The processes of one broker."""
@@ -64,6 +74,10 @@ class ShutdownScan:
         self._start_offset = start_offset
         self._leader_ids: dict[tuple[uuid.UUID, int], int] = {}
         """A process begins without any partition, so this has all that it leads if its registration was read."""
+
+    def add_leader(self, node_id: int, partitions: Iterable[tuple[uuid.UUID, int]]) -> None:
+        """Note that a broker led these partitions at the start offset."""
+        self._leader_ids.update(dict.fromkeys(partitions, node_id))
 
     def apply(self, batch: Batch) -> None:
         """Follow the next batch. The controller writes a fencing together with its changes of leaders."""
@@ -102,6 +116,11 @@ class ShutdownScan:
         if Shutdown.CRASH in endings:
             return Shutdown.CRASH
         return next((ending for ending in endings if isinstance(ending, Unknown)), Shutdown.CONTROLLED)
+
+    def judge_first(self, node_id: int) -> Shutdown | Unknown:
+        """Return the ending of the process with which the scan began, which must have ended."""
+        broker = self._brokers[node_id]
+        return next(iter(broker.earlier_endings), broker.ending)
 
     def _change_leader(self, change: messages.PartitionChangeRecord) -> int | None:
         """Return the earlier leader, or ``None`` if it was elected before the scan."""
@@ -176,19 +195,34 @@ async def read_shutdowns(
     """Return the worst ending of each broker, from the process with its epoch on. Raises ``ClientError``."""
     start_offset = max(min(epochs.values()), await history.find_start_offset())
     scan = ShutdownScan(epochs, start_offset, repeats_leaders=_repeats_leaders(facts))
-    try:
-        if not await history.read(start_offset, scan.apply):
-            return dict.fromkeys(epochs, _TRIMMED)
-    except (LoadError, BatchError):
-        return dict.fromkeys(epochs, _UNREADABLE)
+    if (unknown := await _run_scan(history, scan, start_offset)) is not None:
+        return dict.fromkeys(epochs, unknown)
 
     shutdowns: dict[int, Shutdown | Unknown] = {}
     for node_id in epochs:
         broker = facts.brokers.get(node_id)
         is_down = broker is None or (broker.running is False and not broker.is_fetching)
-        shutdown = scan.judge(node_id, is_down=is_down)
-        shutdowns[node_id] = _DISABLED if shutdown is Shutdown.CRASH and _is_disabled(facts, node_id) else shutdown
+        shutdowns[node_id] = _excuse_if_disabled(facts, node_id, scan.judge(node_id, is_down=is_down))
     return shutdowns
+
+
+async def read_stop(history: LogHistory, facts: ClusterFacts, stop: StopRecord) -> Shutdown | Unknown:
+    """Return how one process has ended, from only the records since its stop. Raises ``ClientError``."""
+    if stop.log_offset < await history.find_start_offset():
+        return _TRIMMED
+    scan = ShutdownScan({stop.node_id: stop.epoch}, stop.log_offset, repeats_leaders=_repeats_leaders(facts))
+    scan.add_leader(stop.node_id, stop.led_partitions)
+    if (unknown := await _run_scan(history, scan, stop.log_offset)) is not None:
+        return unknown
+    return _excuse_if_disabled(facts, stop.node_id, scan.judge_first(stop.node_id))
+
+
+async def _run_scan(history: LogHistory, scan: ShutdownScan, start_offset: int) -> Unknown | None:
+    """Pass the log from this offset to the scan, and return why that was not possible."""
+    try:
+        return None if await history.read(start_offset, scan.apply) else _TRIMMED
+    except (LoadError, BatchError):
+        return _UNREADABLE
 
 
 def _repeats_leaders(facts: ClusterFacts) -> bool:
@@ -198,7 +232,8 @@ def _repeats_leaders(facts: ClusterFacts) -> bool:
     return facts.levels.get(METADATA_VERSION, 0) < KEPT_LEADER_EPOCH_LEVEL or facts.log.migration_state == MIGRATION
 
 
-def _is_disabled(facts: ClusterFacts, node_id: int) -> bool:
-    """Return whether each stop of this broker looks like a crash."""
+def _excuse_if_disabled(facts: ClusterFacts, node_id: int, shutdown: Shutdown | Unknown) -> Shutdown | Unknown:
+    """Return the ending, unless each stop of this broker looks like a crash."""
     text = read_setting(facts.get_static_config(node_id).current, _ENABLE)
-    return isinstance(text, str) and text.strip().lower() == "false"
+    is_disabled = isinstance(text, str) and text.strip().lower() == "false"
+    return _DISABLED if is_disabled and shutdown is Shutdown.CRASH else shutdown

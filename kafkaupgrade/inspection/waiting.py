@@ -60,10 +60,23 @@ async def wait_for_gate(
 ) -> Assessment:
     """Do the work of `wait_until_passed_async`, and keep this clock informed."""
     async with aclosing(ClusterInspector(Inputs(**{**options, "for_gate": True}))) as inspector:
-        with clock.wait("reading the cluster", limit_s=wait_s or math.inf) as wait:
-            return await repeat_check(
-                inspector.inspect, check, wait, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=on_wait
-            )
+        return await repeat_for_gate(
+            inspector.inspect, check, clock, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=on_wait
+        )
+
+
+async def repeat_for_gate(
+    inspect: Callable[[], Awaitable[ClusterFacts]],
+    check: Callable[[ClusterFacts], Assessment],
+    clock: WaitClock,
+    *,
+    wait_s: float,
+    stable_for_s: float,
+    on_wait: Callable[[str], object],
+) -> Assessment:
+    """Do the work of `wait_for_gate` with this source of facts."""
+    with clock.wait("reading the cluster", limit_s=wait_s or math.inf) as wait:
+        return await repeat_check(inspect, check, wait, wait_s=wait_s, stable_for_s=stable_for_s, on_wait=on_wait)
 
 
 async def repeat_check(

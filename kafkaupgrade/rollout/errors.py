@@ -33,6 +33,7 @@ class StepError(Exception):
         options: Sequence[str] = (),
         suspect_ids: Iterable[int] = (),
         advises_stop: bool = False,
+        is_urgent: bool = False,
     ) -> None:
         super().__init__(message)
         self.seen = list(seen)
@@ -52,6 +53,8 @@ class StepError(Exception):
         """The nodes to look at, if those may be others than ``node_id``."""
         self.advises_stop = advises_stop
         """Whether the advice stops or restarts ``node_id`` without a gate, so that an ending must name the cost."""
+        self.is_urgent = is_urgent
+        """Whether records may be deleted until the operator follows the advice."""
         self.others: list[StepError] = []
         """The further failures of the same batch."""
 

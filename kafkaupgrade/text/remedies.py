@@ -79,12 +79,16 @@ def run_gate(subcommand: str, options: Sequence[str], at: Connection) -> str:
     return shlex.join(["kafka-upgrade", subcommand, *at.planner_options, *options])
 
 
-def elect_leaders(bootstrap_servers: str, config_file: str | None) -> str:
-    """Return the command that lets the preferred replicas lead. It is Kafka's own tool, which takes no `Connection`."""
+def elect_leaders(bootstrap_servers: str, config_file: str | None, partition_file: str | None) -> str:
+    """Return the command that lets the preferred replicas lead the partitions in this file, or else all.
+
+    The command is Kafka's own tool, which takes no `Connection`.
+    """
     command = ["kafka-leader-election.sh", "--bootstrap-server", bootstrap_servers]
     if config_file is not None:
         command += ["--admin.config", config_file]
-    return shlex.join([*command, "--election-type", "preferred", "--all-topic-partitions"])
+    selection = ["--all-topic-partitions"] if partition_file is None else ["--path-to-json-file", partition_file]
+    return shlex.join([*command, "--election-type", "preferred", *selection])
 
 
 def list_first_offsets(bootstrap_servers: str, config_file: str | None, topics: Sequence[str]) -> str:

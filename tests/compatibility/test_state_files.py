@@ -91,7 +91,16 @@ def test_filled_file_of_version_4_has_valid_records_and_keeps_every_value(releas
 
     write_state(path, read_state(released, RECORD_TYPES))
 
-    assert json.loads(path.read_text()) == json.loads(released.read_text())
+    written = json.loads(path.read_text())
+    losses = written["progress"].pop("losses")
+    expected = json.loads(released.read_text()) | {"version": 5}
+    # Version 4 has the losses of a node that is not pending in this record, and nothing else that a run reads.
+    has_losses = expected["progress"]["accounts"]["2"]["evidence"].pop("first offsets", None) is not None
+    assert written == expected
+    replica = {"topic": "orders", "partition": 2, "topic_id": "AAAAAAAAAAAAAAAAAAAH0Q"}
+    loss = {"earlier_offset": 0, "first_offset": 305, "leader_epoch": 1, "found_at_ms": 1798000000000}
+    open_losses = [{"node_id": node_id, **replica, **loss, "is_older": False} for node_id in (2, 1) if has_losses]
+    assert losses == {"open": open_losses, "accepted": [], "settled_ids": []}
 
 
 @pytest.mark.parametrize(("release", "history"), LOSS_STATES)

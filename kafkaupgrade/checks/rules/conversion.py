@@ -54,7 +54,7 @@ def conversion_is_requested(situation: Situation) -> Iterator[Finding]:
         text += " Strimzi supports only static quorums."
     else:
         text += " To convert it, pass --dynamic-quorum."
-    yield Finding(Severity.WARNING, text)
+    yield Finding(Severity.WARNING, text, is_for_manual_work=True)
 
     if not situation.goal.predicts_kafka:
         return

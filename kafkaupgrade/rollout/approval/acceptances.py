@@ -22,8 +22,9 @@ BEFORE = "before-"
 IRREVERSIBLE = "irreversible"
 NEW_DIRECTORY = "new-directory"
 DATA_LOSS = "data-loss"
+OLDER_LOSS = "older-loss"
 RESTARTED = "restarted"
-_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS, RECOVERING, RESTARTED)
+_KINDS_WITH_NODES = (NEW_DIRECTORY, DATA_LOSS, OLDER_LOSS, RECOVERING, RESTARTED)
 """These name nodes, so that accepting one node's loss does not let the next node lose its data too."""
 
 
@@ -61,6 +62,10 @@ class Acceptances:
     def includes(self, kind: str, name: object) -> bool:
         """Return whether ``--accept KIND=NAME`` was given."""
         return str(name) in self._names[kind]
+
+    def list_nodes(self, kind: str) -> set[int]:
+        """Return the nodes of ``--accept KIND=NODE,...``."""
+        return set(map(int, self._names[kind]))
 
     @property
     def changed_configs(self) -> set[str]:

@@ -24,7 +24,7 @@ from kafkaupgrade.inspection.command_options import add_connection, tools_need_b
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.live import ClusterInspector
 from kafkaupgrade.inspection.partial_client import is_transient
-from kafkaupgrade.inspection.shutdowns import Shutdown, read_shutdowns
+from kafkaupgrade.inspection.shutdowns import Shutdown, StopRecord, read_shutdowns, read_stop
 from kafkaupgrade.rollout.cluster.roll_call import call_roll, find_closed_ports
 from kafkaupgrade.rollout.state.records import Approval, Contact
 from kafkaupgrade.text import remedies
@@ -59,28 +59,35 @@ def list_contacts(members: Iterable[Member]) -> dict[int, Contact | None]:
     return contacts
 
 
+def _expect_cluster(inputs: Inputs, cluster_id: str) -> Inputs:
+    return replace(
+        inputs,
+        config=replace(inputs.config, expect_cluster_id=cluster_id),
+        broker_config=inputs.broker_config and replace(inputs.broker_config, expect_cluster_id=cluster_id),
+        controller_config=inputs.controller_config and replace(inputs.controller_config, expect_cluster_id=cluster_id),
+    )
+
+
 class ClusterAccess:
-    """Reaches only the cluster with this id. It reads the log once for the gates and once for the plans.
+    """Reaches only the cluster with this id, if any. It reads the log once for the gates and once for the plans.
 
     ``on_facts`` gets the result of each inspection before its caller does, and may raise in its place.
     """
 
     def __init__(
-        self, inputs: Inputs, cluster_id: str, approval: Approval | None, on_facts: FactsListener | None = None
+        self, inputs: Inputs, cluster_id: str | None, approval: Approval | None, on_facts: FactsListener | None = None
     ) -> None:
         self._on_facts = on_facts
         self.has_approved_bootstrap = approval is not None and get_bootstrap(inputs) == approval.bootstrap
         # Other addresses may be meant for another cluster, and the spare ones would hide that.
         spare_addresses = approval.spare_addresses if approval is not None and self.has_approved_bootstrap else []
         bootstrap = ",".join([get_bootstrap(inputs), *spare_addresses])
+        if cluster_id is not None:
+            inputs = _expect_cluster(inputs, cluster_id)
         self._inputs = replace(
             inputs,
             bootstrap_controllers=inputs.bootstrap_controllers and bootstrap,
             bootstrap_servers=inputs.bootstrap_servers and bootstrap,
-            config=replace(inputs.config, expect_cluster_id=cluster_id),
-            broker_config=inputs.broker_config and replace(inputs.broker_config, expect_cluster_id=cluster_id),
-            controller_config=inputs.controller_config
-            and replace(inputs.controller_config, expect_cluster_id=cluster_id),
             # Each round of a gate would repeat these.
             on_notice=lambda _: None,
             on_progress=None,
@@ -159,13 +166,19 @@ class ClusterAccess:
             history = self._gate_inspector.log_history
             return {} if history is None else await read_shutdowns(history, facts, epochs)
 
+    async def read_stop(self, facts: ClusterFacts, stop: StopRecord) -> Shutdown | Unknown | None:
+        """Return how this process has ended, or ``None`` if no gate has read the log. Raises ``ClientError``."""
+        async with self._inspection_lock:
+            history = self._gate_inspector.log_history
+            return None if history is None else await read_stop(history, facts, stop)
+
     def describe_connection(self) -> remedies.Connection:
         """Return the options by which printed commands reach the cluster, even if no node has responded."""
         if self.last_facts is not None:
             return self.last_facts.connection
         unknown = Unknown("no node has responded")
         facts = ClusterFacts(
-            cluster_id=self._cluster_id,
+            cluster_id=unknown if self._cluster_id is None else self._cluster_id,
             levels=unknown,
             quorum=Quorum(voters=unknown, is_dynamic=unknown, has_leader=unknown),
             controllers={},

@@ -30,6 +30,7 @@ def list_missing_acceptances(failures: Sequence[StepError]) -> list[str]:
 
 def list_remedies(context: RunContext, failures: Sequence[StepError]) -> list[Item]:
     """Return the preparations, the repairs with their command, and apart from them the command that does without."""
+    failures = sorted(failures, key=lambda failure: not failure.is_urgent)
     items = _describe_cost_of_stops(context, failures)
     for failure in failures:
         if failure.preparation is not None and failure.preparation not in items:

@@ -20,7 +20,8 @@ from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings import rollback_script
 from kafkaupgrade.rollout.endings.balance import Imbalance
-from kafkaupgrade.rollout.endings.gaps import list_gaps, list_withheld_ids, summarize_gaps
+from kafkaupgrade.rollout.endings.gaps import list_gaps, summarize_gaps, summarize_limits
+from kafkaupgrade.rollout.endings.losses import describe_accepted_losses, list_accepted_losses, warn_of_election
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances, list_remedies, offer_command
 from kafkaupgrade.rollout.endings.overrides import OverrideReport, report_overrides
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
@@ -151,6 +152,7 @@ def report_failure(context: RunContext, error: StepError) -> Event:
         go_on=go_on,
         closing=Section("Cause", cause),
         shows_seen=not is_whole,
+        needs_repair_first=any(failure.is_urgent or failure.preparation for failure in failures),
         accept=accept,
     )
 
@@ -215,6 +217,7 @@ def _build(
     go_on: Sequence[Item] = (),
     closing: Section | None = None,
     shows_seen: bool = True,
+    needs_repair_first: bool = False,
     can_go_back: bool = True,
     imbalance: Imbalance | Unknown | None = None,
     **fields: Any,
@@ -233,14 +236,20 @@ def _build(
     reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
     if len(seen) > len(reasons):
         reasons.append(Item(f"There are {len(seen) - len(reasons)} more."))
-    sections = [
-        Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
-        Section("Not verified", [] if kind is EventKind.REFUSED else summarize_gaps(state if has_begun else State())),
-        Section("Leaders", _describe_imbalance(imbalance, state)),
-        overrides.as_section(),
-        Section("To go back", go_back),
+    way_back = [Section("To go back", go_back)]
+    way_on = [
         Section("Reasons" if kind is EventKind.REFUSED else "Seen", reasons if shows_seen else []),
         Section("To go on", go_on),
+    ]
+    sections = [
+        Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
+        Section("Accepted losses", describe_accepted_losses(state)),
+        Section("Not verified", summarize_gaps(state) if has_begun else []),
+        Section("Limits of every run", summarize_limits(state) if has_begun else []),
+        Section("Leaders", _describe_imbalance(imbalance, state)),
+        overrides.as_section(),
+        # An operator runs the first command of an ending, and going back is the usual reaction to a failure.
+        *(way_on + way_back if needs_repair_first else way_back + way_on),
         *([] if closing is None else [closing]),
     ]
     fields |= {
@@ -248,11 +257,12 @@ def _build(
         "doneNodeIds": state.restarted_ids,
         "pendingNodeIds": state.begun_ids,
         "notVerified": list_gaps(state),
+        "acceptedLosses": list_accepted_losses(state),
         "misplacedLeaders": imbalance.partition_count if isinstance(imbalance, Imbalance) else None,
         "electLeaders": imbalance.command if isinstance(imbalance, Imbalance) else None,
         "goOn": _join(go_on),
         "goBack": _join(go_back),
-        "goBackRestarts": [node.restart.as_json() for node in rollback.nodes],
+        "goBackRestarts": [node.as_json(context) for node in rollback.nodes],
         "goBackScript": script,
         **overrides.as_json(),
     }
@@ -264,18 +274,21 @@ def _build(
 def _describe_imbalance(imbalance: Imbalance | Unknown | None, state: State) -> list[Item]:
     if isinstance(imbalance, Unknown):
         return [Item(f"Their balance is unknown: {imbalance.reason.rstrip('.')}.")] if state.restarted else []
-    if imbalance is None or imbalance.command is None:
+    if imbalance is None:
         return []
-    partitions = format_count(imbalance.partition_count, "partition")
-    brokers = format_names("broker", imbalance.broker_ids)
-    text = (
-        "They are not balanced. Leave them if you keep leaders off a broker on purpose. "
-        f"Otherwise Kafka's own tool moves {partitions} back to {brokers}, all at once:"
-    )
-    if withheld_ids := [node_id for node_id in list_withheld_ids(state) if node_id in imbalance.broker_ids]:
-        suspects = format_names("broker", withheld_ids)
-        text = f"Warning: an election of {suspects} could delete old records on all replicas. {text}"
-    return [Item(text, [imbalance.command])]
+    items = []
+    if imbalance.command is not None:
+        partitions = format_count(len(imbalance.movable), "partition")
+        brokers = format_names("broker", sorted({partition.replicas[0] for partition in imbalance.movable}))
+        text = (
+            "They are not balanced. Leave them if you keep leaders off a broker on purpose. "
+            f"Otherwise Kafka's own tool moves {partitions} back to {brokers}, all at once:"
+        )
+        items.append(Item(text, [imbalance.command]))
+    if imbalance.withheld:
+        partitions = format_names("partition", imbalance.withheld)
+        items.append(Item(f"Elect no leader for {partitions}: that could delete old records on all replicas."))
+    return items
 
 
 def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:
@@ -285,12 +298,13 @@ def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None)
         if rollback.obstacle is not None:
             return [Item(f"{rollback.obstacle} Repair the nodes instead.")]
         return [
+            *warn_of_election(context.state),
             Item("No restart is on record. Roll back any node that you upgraded earlier, one at a time."),
             *rollback.cautions,
             Item(f"Afterwards, delete {context.options.state_file}."),
         ]
 
-    items = []
+    items = warn_of_election(context.state)
     try:
         rollback_script.save_script(context, script)
     except OSError as error:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
+from kafkaproto.client.address_book import BROKER
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -14,8 +17,10 @@ from kafkaupgrade.planning.plan_gates import PlanGates
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.actions import Hold
 from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.endings.losses import list_damaged_ids
 from kafkaupgrade.rollout.state.records import ChangedNode, StepStage, merge_changes
 from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
+from kafkaupgrade.rollout.verification.repair_gates import list_record_options
 from kafkaupgrade.text.document import Item
 
 
@@ -24,6 +29,19 @@ class NodeRollback(NamedTuple):
 
     change: ChangedNode
     restart: Restart
+    """Its ``ok_to_stop`` lacks ``--keep-records``, since the script's override must be able to leave that out."""
+
+    @property
+    def may_be_broker(self) -> bool:
+        """Whether the stop of this node can elect another replica."""
+        return not self.change.roles or BROKER in self.change.roles.split(",")
+
+    def as_json(self, context: RunContext) -> dict[str, object]:
+        """Return the restart for a program that rolls back by itself."""
+        if not self.may_be_broker:
+            return self.restart.as_json()
+        ok_to_stop = f"{self.restart.ok_to_stop} {shlex.join(list_record_options(context))}"
+        return replace(self.restart, ok_to_stop=ok_to_stop).as_json()
 
 
 class Rollback(NamedTuple):
@@ -32,6 +50,8 @@ class Rollback(NamedTuple):
     nodes: Sequence[NodeRollback] = ()
     cautions: Sequence[Item] = ()
     obstacle: str | None = None
+    last_health: str | None = None
+    """The ``health`` command that, with ``--keep-records``, shows whether any loss remains after the last node."""
 
 
 def plan_rollback(context: RunContext) -> Rollback:
@@ -42,7 +62,14 @@ def plan_rollback(context: RunContext) -> Rollback:
     for node in nodes:
         if feature := _find_unsupported(context, node):
             return Rollback(obstacle=f"Kafka {node.previous_release} cannot run the present {feature}.")
-    return Rollback(_plan_restarts(context, nodes), _list_cautions(context))
+    approval = context.approval
+    gates = PlanGates(context.access.describe_connection(), approval.expected_ids, approval.tolerances)
+    restarts = _plan_restarts(context, nodes, gates)
+    last_health = None
+    if list_damaged_ids(context.state) or any(restart.may_be_broker for restart in restarts):
+        awaiting_repair = approval.tolerances.awaiting_repair - {node.node_id for node in nodes}
+        last_health = gates.format_after_start([], None, awaiting_repair)
+    return Rollback(restarts, _list_cautions(context), last_health=last_health)
 
 
 def _list_cautions(context: RunContext) -> list[Item]:
@@ -115,9 +142,8 @@ def _may_be_stuck_starting(context: RunContext, node_id: int) -> bool:
     return member.is_starting_broker
 
 
-def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode]) -> list[NodeRollback]:
+def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode], gates: PlanGates) -> list[NodeRollback]:
     approval = context.approval
-    gates = PlanGates(context.access.describe_connection(), approval.expected_ids, approval.tolerances)
     awaiting_repair = _find_down_ids(context, context.last_facts, nodes).union(approval.tolerances.awaiting_repair)
     if len(context.state.begun_ids) > 1:
         # Each node of an unverified batch may be broken, and would block the gates of the others.

@@ -18,9 +18,11 @@ from pathlib import Path
 
 from kafkaproto.records.files import write_atomically
 from kafkaproto.tools.runner import visible
+from kafkaupgrade.facts.gate_terms import KEEP_RECORDS, STATE_FILE
 from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.context import RunContext
+from kafkaupgrade.rollout.endings.losses import list_damaged_ids
 from kafkaupgrade.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback
 from kafkaupgrade.rollout.processes.command_template import NodeRestart
 from kafkaupgrade.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock, name_run_lock
@@ -42,9 +44,26 @@ _HEADER = """\
 #
 # DOWN=ID,...  These nodes' processes have ended. They start first, without ok-to-stop.
 # SKIP=ID,...  These nodes need no restart: they are rolled back, or COMMAND has left them untouched.
+# ACCEPT_DATA_LOSS=yes  Stops a broker even if that makes all replicas delete the records that one of them has lost.
 set -eu
 fail() {{ printf '%s\\n' "$*" >&2; exit 1; }}
 is_listed() {{ case ",$1," in *",$2,"*) return 0 ;; *) return 1 ;; esac; }}
+"""
+
+# The gates read the known losses from the state file, so that this stays right whatever a later run finds or accepts.
+_RECORD_GUARD = f"""\
+keep_records() {{
+    if [ "${{ACCEPT_DATA_LOSS:-}}" = yes ]; then
+        echo "Not verified: that no replica has lost records."
+        "$@"
+        return
+    fi
+    set -- "$@" {KEEP_RECORDS}
+    [ ! -e "$state_file" ] || set -- "$@" {STATE_FILE} "$state_file"
+    "$@" || fail "If the gate has named lost records or a retention, repair that broker first." \\
+        "To go on without the repair, or if the gate cannot read the first offsets, set ACCEPT_DATA_LOSS=yes." \\
+        "All replicas may then delete the records that one of them has lost."
+}}
 """
 
 _MAIN = """\
@@ -75,13 +94,15 @@ trap 'exit 130' HUP INT TERM
 
 report_stop() {{
     rm -f -- "$command_lock"
-    echo "The rollback has stopped at node $node." >&2
+    echo "The rollback has stopped $position, and its state file is kept." >&2
     echo "Repair the cause, and run this again${{finished:+ with SKIP=$finished}}." >&2
     [ -z "$down" ] || echo "Remove each node that runs by then from DOWN." >&2
 }}
+position="before its first node"
 trap report_stop EXIT
 for node in {ids}; do
     if is_listed "$down" "$node" && ! is_listed "$finished" "$node"; then
+        position="at node $node"
         echo "Starting node $node."
         : >"$started.$node"
         "restart_$node"
@@ -91,6 +112,7 @@ for node in {ids}; do
     if is_listed "$finished" "$node"; then
         continue
     fi
+    position="at node $node"
     if ! is_listed "$down" "$node"; then
         echo "Rolling back node $node."
         "ok_to_stop_$node"
@@ -99,6 +121,8 @@ for node in {ids}; do
     "verify_$node"
     finished=${{finished:+$finished,}}$node
 done
+position="after its last node"
+{last_check}
 trap - EXIT
 
 rm -f -- {files} "$started".* "$command_lock"
@@ -136,8 +160,13 @@ def update_script(context: RunContext) -> None:
 def save_script(context: RunContext, script: str) -> None:
     """Write the script, unless an earlier one has the COMMAND that this run lacks. Raises ``OSError``."""
     path = name_script(context)
-    if context.restarter is not None or not path.exists():
+    if context.restarter is not None or not path.exists() or _could_spread_loss(context, path):
         write_atomically(path, script.encode(errors="surrogateescape"))
+
+
+def _could_spread_loss(context: RunContext, path: Path) -> bool:
+    """Return whether a loss is known, and the script is from a release whose gates ignore that."""
+    return bool(list_damaged_ids(context.state)) and KEEP_RECORDS.encode() not in path.read_bytes()
 
 
 def format_usage(context: RunContext, rollback: Rollback) -> str:
@@ -181,14 +210,18 @@ def format_script(context: RunContext, rollback: Rollback) -> str:
     node_ids = [node.change.node_id for node in rollback.nodes]
     releases = list_old_releases(rollback)
     usage = format_usage(context, rollback)
-    lines = [_HEADER.format(nodes=format_all_nodes(node_ids), usage=visible(usage))]
+    lines = [_HEADER.format(nodes=format_all_nodes(node_ids), usage=visible(usage)), _RECORD_GUARD]
     lines += _iter_preconditions(context, rollback, usage)
     for node in rollback.nodes:
         number = 0 if node.change.release is None else releases.index(_get_old_release(node.change)) + 1
         lines += ["", *_iter_functions(context, node, version_variable=f"version_{number}")]
     files = shlex.join([str(context.state_file), str(name_script(context))])
     ids = list(map(str, node_ids))
-    lines += ["", _MAIN.format(ids=" ".join(ids), id_list=",".join(ids), files=files, scope=SCRIPT_SCOPE)]
+    last_check = "" if rollback.last_health is None else f"keep_records {rollback.last_health}"
+    main = _MAIN.format(
+        ids=" ".join(ids), id_list=",".join(ids), files=files, scope=SCRIPT_SCOPE, last_check=last_check
+    )
+    lines += ["", main]
     return "\n".join(lines)
 
 
@@ -208,6 +241,7 @@ def _iter_preconditions(context: RunContext, rollback: Rollback, usage: str) -> 
         message = " ".join([*work, *cautions, "Then run this again with RESTORED=yes."])
         yield f'[ "${{RESTORED:-}}" = yes ] || {_format_failure(message)}'
 
+    yield f"state_file={shlex.quote(str(context.state_file))}"
     yield f"command_lock={shlex.quote(str(name_command_lock(context.state_file)))}"
     yield f"run_lock={shlex.quote(str(name_run_lock(context.state_file)))}"
     yield f"started={shlex.quote(str(_name_marker_prefix(context)))}"
@@ -220,7 +254,8 @@ def _iter_preconditions(context: RunContext, rollback: Rollback, usage: str) -> 
 def _iter_functions(context: RunContext, node: NodeRollback, version_variable: str) -> Iterator[str]:
     change, restart = node
     node_id = change.node_id
-    yield from _format_function(f"ok_to_stop_{node_id}", [str(restart.ok_to_stop)])
+    guard = "keep_records " if node.may_be_broker else ""
+    yield from _format_function(f"ok_to_stop_{node_id}", [f"{guard}{restart.ok_to_stop}"])
     request = _build_request(context, change, restart)
     yield from _format_function(f"restart_{node_id}", _list_restart_lines(context, request, version_variable))
 

@@ -44,7 +44,7 @@ from kafkaupgrade.rollout.verification.gates import (
 )
 from kafkaupgrade.rollout.verification.node_requests import build_last_request
 from kafkaupgrade.rollout.verification.node_states import inspect_if_reachable
-from kafkaupgrade.rollout.verification.successor_check import check_known_losses
+from kafkaupgrade.rollout.verification.successor_check import check_all_followers, check_known_losses
 from kafkaupgrade.rollout.verification.voter_check import warn_of_voter_authentication
 
 
@@ -58,6 +58,7 @@ class Run:
         context.on_facts = self._restarts.watch.follow
         self._may_have_changed_cluster = False
         self._unfinished_goals: list[str] = []
+        self._has_compared_followers = False
 
     async def execute(self) -> Event:
         """Carry out the plan as far as this run may, and report and return the last event."""
@@ -230,6 +231,7 @@ class Run:
             self._restarts.order.remember(observation)
             return None
 
+        await self._check_losses(observation)
         if first is not None and (ending := self._stop_for_manual_work(first)):
             return ending
         if first is not None and first.restart is not None and first.restart.ok_to_stop is not None:
@@ -241,9 +243,7 @@ class Run:
     async def _take_first_action(self, observation: Observation) -> Event | None:
         """Take one action, or return the last event."""
         context = self._context
-        # A stop has that check of its own, and a node that is down must be started in any case.
-        if not observation.actions or observation.actions[0].restart is None:
-            await check_known_losses(context, observation.plan.situation.facts)
+        await self._check_losses(observation)
         if not observation.actions:
             context.progress.end_rounds()
             return await self._complete(observation)
@@ -270,6 +270,22 @@ class Run:
         else:
             await self._restarts.take_next(observation, hold)
         return None
+
+    async def _check_losses(self, observation: Observation) -> None:
+        """Compare all followers before the run's first stop of a node, and the known losses before any other action."""
+        context = self._context
+        situation = observation.plan.situation
+        restarts = [action.restart for action in observation.actions if action.restart is not None]
+        # A node that is down must be started in any case.
+        awaits_start = any(restart.ok_to_stop is None for restart in restarts) and not context.options.dry_run
+        restarts_broker = any(restart.node_id in situation.facts.brokers for restart in restarts)
+        if restarts_broker and not awaits_start and not self._has_compared_followers:
+            with context.clock.wait("Comparing the first offsets of all replicas."):
+                await check_all_followers(context, situation.facts)
+            self._has_compared_followers = True
+        elif not observation.actions or observation.actions[0].restart is None:
+            # A stop has this check of its own.
+            await check_known_losses(context, situation.facts)
 
     def _stop_for_manual_work(self, action: Action) -> Event | None:
         context = self._context

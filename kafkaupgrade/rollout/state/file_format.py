@@ -29,7 +29,7 @@ from typing import (
     is_typeddict,
 )
 
-VERSION = 4
+VERSION = 5
 
 _GAP_OF_VERSION_1 = (
     "its data, listeners, leadership, coordinators and harmful configs: an earlier release of this tool has finished "
@@ -44,6 +44,8 @@ _EVIDENCE_OF_VERSION_3 = {
     "coordinators": ("served_offsets_partitions", "failed_offsets_partitions"),
 }
 """Its keys, by the check that has them in its record."""
+
+_FIRST_OFFSETS_OF_VERSION_4 = "first offsets"
 
 NodeKey = NewType("NodeKey", str)
 """A node id as the key of an object."""
@@ -133,6 +135,31 @@ class StoredStep(TypedDict):
     is_taken: bool
 
 
+class StoredReplica(TypedDict):
+    node_id: int
+    topic: str
+    partition: int
+    topic_id: str
+
+
+class StoredOpenLoss(StoredReplica):
+    earlier_offset: int
+    first_offset: int
+    leader_epoch: int
+    found_at_ms: int
+    is_older: bool
+
+
+class StoredAcceptedLoss(StoredReplica):
+    first_offset: int
+
+
+class StoredLosses(TypedDict):
+    open: list[StoredOpenLoss]
+    accepted: list[StoredAcceptedLoss]
+    settled_ids: list[int]
+
+
 class StoredProgress(TypedDict):
     used_permits: list[str]
     pending: list[StoredPendingRestart]
@@ -140,6 +167,7 @@ class StoredProgress(TypedDict):
     other_changes: list[StoredChangedNode]
     replaced_goals: list[str]
     accounts: dict[NodeKey, StoredAccount]
+    losses: StoredLosses
     command_options: list[str] | None
     steps: list[StoredStep]
     must_hold: bool
@@ -162,7 +190,7 @@ def parse_document(document: object) -> StoredState:
     version = document["version"]
     if type(version) is not int or not 1 <= version <= VERSION:
         raise ValueError(f"it has version {version!r:.20}, and this release reads versions 1 to {VERSION}")
-    for migrate in (_migrate_version_1, _migrate_version_2, _migrate_version_3)[version - 1 :]:
+    for migrate in (_migrate_version_1, _migrate_version_2, _migrate_version_3, _migrate_version_4)[version - 1 :]:
         migrate(document)
     _validate(document, StoredState, "")
     stored = cast("StoredState", document)
@@ -266,6 +294,52 @@ def _split_evidence(pending: dict[str, Any], path: str) -> None:
         records = {name: {key: evidence[key] for key in keys} for name, keys in _EVIDENCE_OF_VERSION_3.items()}
     records["configs"]["settings"] = pending.pop("settings")
     pending["evidence"] = records
+
+
+def _migrate_version_4(document: dict[str, Any]) -> None:
+    """Bring a document to version 5, which has the losses apart from the evidence.
+
+    Version 4 marked a loss with ``lost_until`` among a broker's first offsets, and an account had no other offsets.
+    It stored neither the age of a loss nor the partitions of an accepted one.
+    """
+    progress = document.get("progress")
+    if not isinstance(progress, dict):
+        return
+    types = {"pending": list[StoredPendingRestart], "accounts": dict[NodeKey, StoredAccount]}
+    for name, expected in types.items():
+        if name not in progress:
+            raise ValueError(f".progress.{name} is missing")
+        _validate(progress[name], expected, f".progress.{name}")
+
+    name = _FIRST_OFFSETS_OF_VERSION_4
+    records = [(int(key), account["evidence"].pop(name, None)) for key, account in progress["accounts"].items()]
+    records += [(pending["planned"]["node_id"], pending["evidence"].get(name)) for pending in progress["pending"]]
+    open_losses = []
+    for node_id, record in records:
+        try:
+            open_losses += [] if record is None else _list_losses_of_version_4(node_id, record)
+        except (KeyError, TypeError):
+            raise ValueError(f"the {name} of node {node_id} have an invalid value") from None
+    progress["losses"] = StoredLosses(open=open_losses, accepted=[], settled_ids=[])
+
+
+def _list_losses_of_version_4(node_id: int, record: Mapping[str, Any]) -> list[StoredOpenLoss]:
+    return [
+        StoredOpenLoss(
+            node_id=node_id,
+            topic=topic["name"],
+            partition=start["partition"],
+            topic_id=topic["topic_id"],
+            earlier_offset=start["offset"],
+            first_offset=start["lost_until"],
+            leader_epoch=start["leader_epoch"],
+            found_at_ms=start["sample"]["timestamp"],
+            is_older=False,
+        )
+        for topic in record["topics"]
+        for start in topic["partitions"]
+        if "lost_until" in start
+    ]
 
 
 def _validate_pending(stored: StoredState) -> None:

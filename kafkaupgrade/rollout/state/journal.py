@@ -31,6 +31,7 @@ from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Hold, name_start_permit
 from kafkaupgrade.rollout.errors import RolloutError
 from kafkaupgrade.rollout.state import accounts
+from kafkaupgrade.rollout.state.losses import Losses
 from kafkaupgrade.rollout.state.records import (
     Approval,
     ChangedNode,
@@ -119,6 +120,10 @@ class Journal:
                 if pending.node_id in gone_ids or pending.stage is RestartStage.QUEUED:
                     self._drop(pending)
         self._set_accounts(gone_ids & self._state.accounts.keys(), accounts.GONE)
+        losses = self._state.losses
+        # Nothing can elect a replica of a gone broker.
+        open_losses = {replica: loss for replica, loss in losses.open.items() if replica.node_id not in gone_ids}
+        self._change(losses=replace(losses, open=open_losses))
         approval = self._state.approval
         if approval is not None and approval.goal_options != goal_options:
             if self._state.changes:
@@ -197,6 +202,12 @@ class Journal:
             else:
                 account = state.accounts[node_id]
                 self._set_accounts([node_id], replace(account, evidence={**account.evidence, name: record}))
+
+    def record_losses(self, losses: Losses) -> None:
+        """Outcome, which changes no stage. A run has found a loss or its repair, or the operator has accepted one."""
+        if losses != self._state.losses:
+            with self._outcome():
+                self._change(losses=losses)
 
     def _set_accounts(self, node_ids: Iterable[int], account: NodeAccount) -> None:
         self._change(accounts={**self._state.accounts, **dict.fromkeys(node_ids, account)})

@@ -16,6 +16,7 @@ from kafkaupgrade.facts.gate_terms import Tolerances
 from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.actions import list_edited_configs
+from kafkaupgrade.rollout.state.losses import Losses
 
 
 class RolloutStage(Enum):
@@ -218,6 +219,8 @@ class State:
     """The `Approval.goal_options` of the unfinished plans that had restarted nodes."""
     accounts: Mapping[int, NodeAccount] = field(default_factory=dict)
     """The result of each node's last restart that is no longer pending, by node id. No goal resets it."""
+    losses: Losses = field(default_factory=Losses)
+    """The lost records that the runs have found. No goal resets them."""
     command_options: frozenset[str] | None = frozenset()
     """The restraining options of ``apply`` that the last COMMAND had, or ``None`` if an earlier release has run it."""
     steps: tuple[StepAttempt, ...] = ()

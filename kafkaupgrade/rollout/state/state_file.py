@@ -17,17 +17,22 @@ from kafkaupgrade.rollout.errors import RolloutError
 from kafkaupgrade.rollout.state.file_format import (
     VERSION,
     NodeKey,
+    StoredAcceptedLoss,
     StoredAccount,
     StoredApproval,
     StoredChangedNode,
     StoredContact,
+    StoredLosses,
+    StoredOpenLoss,
     StoredPendingRestart,
     StoredProcess,
+    StoredReplica,
     StoredRestartStage,
     StoredState,
     parse_document,
     validate_evidence,
 )
+from kafkaupgrade.rollout.state.losses import Losses, OpenLoss, Replica
 from kafkaupgrade.rollout.state.records import (
     Approval,
     ChangedNode,
@@ -114,6 +119,7 @@ def _encode_state(state: State) -> StoredState:
             "other_changes": list(map(_encode_node, state.other_changes)),
             "replaced_goals": sorted(state.replaced_goals),
             "accounts": {_encode_key(node_id): _encode_account(account) for node_id, account in state.accounts.items()},
+            "losses": _encode_losses(state.losses),
             "command_options": None if state.command_options is None else sorted(state.command_options),
             "steps": [{"headline": step.headline, "is_taken": step.stage is StepStage.TAKEN} for step in state.steps],
             "must_hold": state.owes_hold,
@@ -145,6 +151,7 @@ def _decode_state(stored: StoredState) -> State:
         other_changes=tuple(map(_decode_node, progress["other_changes"])),
         replaced_goals=frozenset(progress["replaced_goals"]),
         accounts={int(key): _decode_account(account) for key, account in progress["accounts"].items()},
+        losses=_decode_losses(progress["losses"]),
         command_options=None if progress["command_options"] is None else frozenset(progress["command_options"]),
         steps=tuple(
             StepAttempt(step["headline"], StepStage.TAKEN if step["is_taken"] else StepStage.BEGUN)
@@ -311,6 +318,52 @@ def _decode_account(stored: StoredAccount) -> NodeAccount:
         incident=stored["incident"],
         lasting_gaps=tuple(stored["lasting_gaps"]),
     )
+
+
+def _encode_losses(losses: Losses) -> StoredLosses:
+    open_losses: list[StoredOpenLoss] = [
+        {
+            **_encode_replica(replica),
+            "earlier_offset": loss.earlier_offset,
+            "first_offset": loss.first_offset,
+            "leader_epoch": loss.leader_epoch,
+            "found_at_ms": loss.found_at_ms,
+            "is_older": loss.is_older,
+        }
+        for replica, loss in losses.open.items()
+    ]
+    accepted: list[StoredAcceptedLoss] = [
+        {**_encode_replica(replica), "first_offset": offset} for replica, offset in losses.accepted.items()
+    ]
+    return {"open": open_losses, "accepted": accepted, "settled_ids": sorted(losses.settled_ids)}
+
+
+def _decode_losses(stored: StoredLosses) -> Losses:
+    open_losses = {
+        _decode_replica(loss): OpenLoss(
+            earlier_offset=loss["earlier_offset"],
+            first_offset=loss["first_offset"],
+            leader_epoch=loss["leader_epoch"],
+            found_at_ms=loss["found_at_ms"],
+            is_older=loss["is_older"],
+        )
+        for loss in stored["open"]
+    }
+    accepted = {_decode_replica(loss): loss["first_offset"] for loss in stored["accepted"]}
+    return Losses(open=open_losses, accepted=accepted, settled_ids=frozenset(stored["settled_ids"]))
+
+
+def _encode_replica(replica: Replica) -> StoredReplica:
+    return {
+        "node_id": replica.node_id,
+        "topic": replica.topic,
+        "partition": replica.partition,
+        "topic_id": replica.topic_id,
+    }
+
+
+def _decode_replica(stored: StoredReplica) -> Replica:
+    return Replica(stored["node_id"], stored["topic"], stored["partition"], stored["topic_id"])
 
 
 def _encode_process(process: ProcessIdentity | None) -> StoredProcess | None:

@@ -15,6 +15,7 @@ from kafkaupgrade.rollout.verification.leadership import LeadershipCheck
 from kafkaupgrade.rollout.verification.listener_check import ListenerCheck
 from kafkaupgrade.rollout.verification.override_check import OverrideCheck
 from kafkaupgrade.rollout.verification.rack_check import RackCheck
+from kafkaupgrade.rollout.verification.shutdown_check import ShutdownCheck
 from kafkaupgrade.rollout.verification.voter_check import VoterCheck
 
 CHECKS: Sequence[type[Check[Any]]] = (
@@ -23,6 +24,7 @@ CHECKS: Sequence[type[Check[Any]]] = (
     DataCheck,
     # In each stage, this one must precede the elections of LeadershipCheck.
     FirstOffsetCheck,
+    ShutdownCheck,
     RackCheck,
     ListenerCheck,
     LeadershipCheck,

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import suppress
-from typing import TypedDict
 
 import trio
 
@@ -41,27 +40,20 @@ from kafkaupgrade.rollout.verification.config_comparison import (
 )
 from kafkaupgrade.rollout.verification.config_harms import find_harms
 from kafkaupgrade.rollout.verification.config_settings import (
+    CONFIGS,
+    ConfigRecord,
     Origin,
     Setting,
-    StoredSetting,
     decode_settings,
     encode_settings,
 )
 from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.gates import pass_start_gate
+from kafkaupgrade.rollout.verification.rejected_retentions import select_deletions
 from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import format_names
 
 _NEW_PROCESS = "the configs of its new process"
-
-
-class ConfigRecord(TypedDict):
-    """A node's configs before its restart."""
-
-    settings: dict[str, StoredSetting] | None
-    """``None`` if the node did not describe any."""
-    announced_configs: dict[str, str | None]
-    """The values that differ in its file of ``--server-properties``, in the form of `Setting.value`."""
 
 
 async def read_settings(context: RunContext, facts: ClusterFacts, member: Member) -> dict[str, Setting] | None:
@@ -81,7 +73,7 @@ async def _read_or_fail(context: RunContext, facts: ClusterFacts, node_id: int) 
 class ConfigCheck(Check[ConfigRecord]):
     """The comparisons of one restart."""
 
-    name = "configs"
+    name = CONFIGS
     record_type = ConfigRecord
     handles_missing_record = True
 
@@ -222,7 +214,8 @@ class ConfigCheck(Check[ConfigRecord]):
 
         # COMMAND has caused neither a new default nor a change of a dynamic value.
         suspect_names = {change.name for change in unexpected if change.cause is Cause.FILE} - set(names)
-        for harm in find_harms(list_values(old_settings), list_values(settings)):
+        harms = list(find_harms(list_values(old_settings), list_values(settings)))
+        for harm in harms:
             if harm.listener is not None and self._context.acceptances.includes(LISTENER, harm.listener):
                 continue
             causes = [name for name in harm.names if name in suspect_names]
@@ -233,6 +226,7 @@ class ConfigCheck(Check[ConfigRecord]):
             if causes and expected_names.isdisjoint(set_names[:1]):
                 names += causes
                 seen.append(harm.text)
+        self._record_rejected_retention(list(dict.fromkeys(names)) if select_deletions(harms, names) else [])
         if not names:
             return changes
 
@@ -259,7 +253,15 @@ class ConfigCheck(Check[ConfigRecord]):
             condition="If the changes are intended",
             accept=accept,
             advises_stop=True,
+            is_urgent=True,
         )
+
+    def _record_rejected_retention(self, names: list[str]) -> None:
+        """Store or clear the configs for which the gates of a rollback must not let this broker be elected."""
+        assert self.before is not None
+        if names != self.before.get("rejected_retention", []):
+            self.before = {**self.before, "rejected_retention": names}
+            self._context.journal.record_evidence(self._node_id, self.name, self.before)
 
     def _report(self, node_id: int, changes: list[Change], hidden_names: list[str]) -> None:
         new_defaults = self._context.select_unreported(

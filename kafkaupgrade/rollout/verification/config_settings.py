@@ -5,10 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass
 from enum import StrEnum
-from typing import Literal, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from kafkaproto.secrets import HIDDEN
 
+CONFIGS = "configs"
+"""The key of a `ConfigRecord` in a node's evidence."""
 DIGEST_PREFIX = "sha256:"
 
 
@@ -42,6 +44,17 @@ class StoredSetting(TypedDict):
     origin: Literal["dynamic", "static", "default"]
     value: str
     stored: str | None
+
+
+class ConfigRecord(TypedDict):
+    """A node's configs before its restart."""
+
+    settings: dict[str, StoredSetting] | None
+    """``None`` if the node did not describe any."""
+    announced_configs: dict[str, str | None]
+    """The values that differ in its file of ``--server-properties``, in the form of `Setting.value`."""
+    rejected_retention: NotRequired[list[str]]
+    """The configs at whose change a run has stopped, if one of them deletes records sooner."""
 
 
 def encode_settings(settings: Mapping[str, Setting]) -> dict[str, StoredSetting]:

@@ -17,19 +17,23 @@ from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.log_directories import Placement
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, NEW_DIRECTORY
-from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey
+from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, read_partitions
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.end_offsets import TopicOffsets, compare_end_offsets, record_end_offsets
+from kafkaupgrade.rollout.verification.known_losses import accept_end_losses
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.stranded_partitions import build_restart_request, list_stranded_topics
 from kafkaupgrade.rollout.verification.volume_repair import describe_restoration, read_placement
-from kafkaupgrade.text.document import Item
+from kafkaupgrade.text.document import Detail, Item
 from kafkaupgrade.text.wording import format_names
 
 FULL_DISK = "full-disk"
 _OFFSETS = "end offsets"
+_ACCEPTED = "a loss was accepted"
+ACCEPTED_END_LOSS = f"{_OFFSETS}: {_ACCEPTED}"
+"""The gap of a broker whose lost records the operator has accepted."""
 _DIRECTORIES = "directory ids"
 _SPACE = "free space"
 _ELECTION_S = 15
@@ -133,7 +137,7 @@ class DataCheck(Check[DataRecord]):
                 reasons,
                 node_id=self._node_id,
                 remedy=f"Repair the cause, and {RESUME}.",
-                condition="To go on without that check",
+                condition="To go on without that check, although records may be lost",
                 accept=[f"{DATA_LOSS}={self._node_id}"],
             )
         if self._record["directory_ids"] and not broker.directory_ids and not self._accepts(NEW_DIRECTORY):
@@ -142,12 +146,12 @@ class DataCheck(Check[DataRecord]):
                 ["Its directory ids could be read before the restart, but no longer."],
                 node_id=self._node_id,
                 remedy=f"Restore the access to the metadata log, and {RESUME}.",
-                condition="To go on without that check",
+                condition="To go on without that check, although a volume may be lost",
                 accept=[f"{NEW_DIRECTORY}={self._node_id}"],
             )
         self._reject_full_volumes(broker)
         if self.before is not None:
-            self._note_directories(broker)
+            self._note_directories(facts, broker)
             self._note_offsets(reasons)
         self._note_space(broker)
 
@@ -181,6 +185,10 @@ class DataCheck(Check[DataRecord]):
             return []
         try:
             comparison = await compare_end_offsets(self._context, facts, self._node_id, self._record["end_offsets"])
+            if comparison.losses and self._accepts(DATA_LOSS):
+                states = await read_partitions(self._context.access, facts, {key.topic for key in comparison.losses})
+                lost_states = [state for state in states if state.key in comparison.losses]
+                accept_end_losses(self._context, self._node_id, lost_states)
         except ClientError as error:
             return [str(error)]
         self._losses = comparison.losses
@@ -196,7 +204,7 @@ class DataCheck(Check[DataRecord]):
             accept.append(f"{NEW_DIRECTORY}={node_id}")
         if self._losses and not self._accepts(DATA_LOSS):
             topics = format_names("topic", (key.topic for key in self._losses))
-            seen += [f"Records of {topics} are gone, which had no other replica.", *self._losses.values()]
+            seen += [f"It no longer serves records of {topics}, which had no other replica.", *self._losses.values()]
             accept.append(f"{DATA_LOSS}={node_id}")
         if not accept:
             return
@@ -207,6 +215,17 @@ class DataCheck(Check[DataRecord]):
             seen[:0] = [f"Its log directory {path} has failed." for path in broker.failed_directories]
         is_pending = node_id in self._context.state.pending
         correction = "Correct COMMAND, which may do the same to each node, and" if is_pending else "Then"
+        if self._has_same_directories(broker):
+            raise StepError(
+                f"Node {node_id} has returned without some of its records.",
+                seen,
+                node_id=node_id,
+                preparation=self._describe_stray_directories(),
+                remedy=f"If you have restored the records, {RESUME}.",
+                condition="To go on although Kafka no longer serves those records",
+                accept=accept,
+                is_urgent=True,
+            )
         preparation = await self._describe_restoration(broker)
         start = f"Start node {node_id}, and wait until it serves"
         if preparation is None:
@@ -223,6 +242,29 @@ class DataCheck(Check[DataRecord]):
             condition="If the loss is intended",
             advises_stop=True,
             accept=accept,
+            is_urgent=True,
+        )
+
+    def _has_same_directories(self, broker: Broker) -> bool:
+        ids = self._record["directory_ids"]
+        return bool(ids) and set(ids).issubset(map(uuid_to_text, broker.directory_ids))
+
+    def _describe_stray_directories(self) -> Item:
+        """Return the advice for lost records in directories that the broker has kept."""
+        names = [f"{key}.*-stray" for key in sorted(self._losses)]
+        details: list[str | Detail] = [Detail("In each of its log directories, look for:", [" ".join(names)])]
+        facts = self._context.last_facts
+        if self._node_id in self._context.approval.voter_ids and facts is not None and facts.quorum.is_dynamic is True:
+            details.append(
+                "If there is none, check whether the node was formatted with --initial-controllers, which repeats a "
+                "directory id."
+            )
+        details.append("If COMMAND has deleted files, correct it, since it may do the same to each node.")
+        return Item(
+            f"The directory ids of node {self._node_id} are unchanged, so its records may still be on the disk. Kafka "
+            "renames the directory of a partition whose partition.metadata is missing or invalid, as after a crash. "
+            "Keep each such -stray directory, from which kafka-dump-log.sh reads the records.",
+            details=details,
         )
 
     async def _describe_restoration(self, broker: Broker) -> Item | None:
@@ -245,19 +287,19 @@ class DataCheck(Check[DataRecord]):
                 accept=[f"risk={FULL_DISK}"],
             )
 
-    def _note_directories(self, broker: Broker) -> None:
+    def _note_directories(self, facts: ClusterFacts, broker: Broker) -> None:
         if not self._record["directory_ids"] or not broker.directory_ids:
-            self._coverage.add_gap(
-                _DIRECTORIES, "that needs CLUSTER_ACTION, and metadata.version 3.7-IV2", is_lasting=True
-            )
-        elif set(self._record["directory_ids"]).issubset(map(uuid_to_text, broker.directory_ids)):
+            # An ending warns of new ACLs wherever a gap names a permission.
+            permission = "CLUSTER_ACTION, and " if isinstance(facts.log, Unknown) else ""
+            self._coverage.add_gap(_DIRECTORIES, f"that needs {permission}metadata.version 3.7-IV2", is_lasting=True)
+        elif self._has_same_directories(broker):
             self._coverage.add(_DIRECTORIES)
         else:
             self._coverage.add_gap(_DIRECTORIES, "they have changed, which was accepted", is_lasting=True)
 
     def _note_offsets(self, reasons: list[str]) -> None:
         if self._losses or reasons:
-            self._coverage.add_gap(_OFFSETS, "a loss was accepted", is_lasting=True)
+            self._coverage.add_gap(_OFFSETS, _ACCEPTED, is_lasting=True)
         elif gaps := [gap for gap in (self._record["offsets_gap"], self._comparison_gap) if gap is not None]:
             self._coverage.add_gap(_OFFSETS, "; ".join(gaps), is_lasting=True)
         elif self._record["end_offsets"]:

@@ -26,10 +26,10 @@ from kafkaupgrade.rollout.verification.first_offset_records import (
     advance_start,
     decode_starts,
     encode_starts,
-    mark_loss,
     read_starts,
 )
-from kafkaupgrade.rollout.verification.first_offsets import UNRECORDED, Comparison, FirstOffsets
+from kafkaupgrade.rollout.verification.first_offsets import UNRECORDED, Comparison, FirstOffsets, Trim
+from kafkaupgrade.rollout.verification.known_losses import BrokerLosses
 from kafkaupgrade.rollout.verification.replica_repair import build_loss_report
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.successor_check import check_successors
@@ -61,6 +61,8 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
         self._record = self.before or FirstOffsetRecord(topics=[], gap=gap, follower_gaps=[])
         self._states: list[PartitionState] = []
         self._earlier: Starts = {}
+        """The starts of the record."""
+        self._open_losses: list[Trim] = []
         self._cleared: set[PartitionKey] = set()
         self._comparison = Comparison()
         self._metadata_error: str | None = None
@@ -85,7 +87,7 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
     async def renew_record(self, node: StoppingNode) -> FirstOffsetRecord:
         """Compare first, since the stop hides that the broker has led. It is a repair only if no loss has spread."""
         await self._compare_once(node.facts)
-        if any(loss.is_adopted for loss in self._comparison.losses.values()):
+        if any(loss.is_adopted for loss in self._open_losses):
             self._reject_losses(node.facts)
         fresh = await self.record(node)
         if self._metadata_error is not None:
@@ -132,7 +134,7 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
                 reasons,
                 node_id=node_id,
                 remedy=f"Repair the cause, and {RESUME}.",
-                condition="To go on without that check",
+                condition="To go on without that check, although a loss could then spread to all replicas",
                 accept=[f"{DATA_LOSS}={node_id}"],
             )
         comparison = self._comparison
@@ -160,8 +162,8 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
         return reasons
 
     def _reject_losses(self, facts: ClusterFacts) -> None:
-        if self._comparison.losses and not self._is_accepted:
-            raise build_loss_report(self._context, facts, self._node_id, list(self._comparison.losses.values()))
+        if self._open_losses:
+            raise build_loss_report(self._context, facts, self._node_id, self._open_losses)
 
     def _list_lost_access(self) -> list[str]:
         """Return why replicas that could be read before the restart no longer can."""
@@ -181,25 +183,37 @@ class FirstOffsetCheck(Check[FirstOffsetRecord]):
         self._metadata_error = None
         self._states = [state for state in all_states if self._node_id in state.replicas]
         self._earlier = decode_starts(self._record["topics"], self._states)
+        losses = BrokerLosses(context, self._node_id, self._states)
+        starts = self._earlier | losses.starts
         epoch = context.identify_process(facts, self._node_id).broker_epoch
         if epoch is not None:
-            self._cleared |= {key for key, start in self._earlier.items() if start["broker_epoch"] == epoch}
-        offsets = FirstOffsets(context.access, facts, self._node_id, self._earlier, self._cleared)
+            self._cleared |= {key for key, start in starts.items() if start["broker_epoch"] == epoch}
+        offsets = FirstOffsets(context.access, facts, self._node_id, starts, self._cleared)
         self._comparison = await offsets.compare(self._states)
-        self._remember(epoch)
+        self._open_losses = losses.record(self._comparison, self._list_older_losses())
+        self._remember(starts, epoch)
 
-    def _remember(self, epoch: int | None) -> None:
-        """Store what a later run could no longer see, since Kafka may have elected the broker by then."""
+    def _list_older_losses(self) -> set[PartitionKey]:
+        """Return the partitions whose losses the record shows already, if this is the broker's first restart."""
+        state = self._context.state
+        if any(node.node_id == self._node_id for node in (*state.other_changes, *state.restarted)):
+            return set()
+        # The start of a cleared replica was measured after the restart.
+        earlier_offsets = {key: start["offset"] for key, start in self._earlier.items() if key not in self._cleared}
+        return {
+            key for key, loss in self._comparison.losses.items() if loss.first_offset <= earlier_offsets.get(key, 0)
+        }
+
+    def _remember(self, starts: Starts, epoch: int | None) -> None:
+        """Store which replicas this process has whole, since Kafka may have elected it before the next run."""
         comparison = self._comparison
         # The next comparison of a doubtful partition again needs the earlier starts of its whole topic.
         doubtful_topics = {key.topic for key in comparison.doubts}
-        newly_cleared = (comparison.intact.keys() & self._earlier.keys()) - self._cleared
+        newly_cleared = (comparison.intact.keys() & starts.keys()) - self._cleared
         for state in self._states:
             key = state.key
-            if key in comparison.losses:
-                self._earlier[key] = mark_loss(comparison.losses[key])
-            elif key in newly_cleared and key.topic not in doubtful_topics:
-                self._earlier[key] = advance_start(self._earlier[key], state, comparison.intact[key], epoch)
+            if key in newly_cleared and key.topic not in doubtful_topics:
+                self._earlier[key] = advance_start(starts[key], state, comparison.intact[key], epoch)
         self._cleared = (self._cleared | comparison.intact.keys()) - comparison.losses.keys()
 
         record = self._record.copy()

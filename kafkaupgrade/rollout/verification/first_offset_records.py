@@ -1,16 +1,15 @@
-"""What a rollout remembers of where a broker's replicas begin, and of the losses that a run has found."""
+"""What a rollout remembers of where a broker's replicas begin."""
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TypedDict
 
 from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState
-from kafkaupgrade.rollout.cluster.replica_logs import RecordPosition, ReplicaLogs, find_cutoff
-from kafkaupgrade.rollout.verification.first_offsets import EarlierStart, Trim
+from kafkaupgrade.rollout.cluster.replica_logs import ReplicaLogs, find_cutoff
+from kafkaupgrade.rollout.verification.first_offsets import EarlierStart
 
 FIRST_OFFSETS = "first offsets"
 NOT_RECORDED = "they were not recorded before the restart"
@@ -30,7 +29,7 @@ class TopicStarts(TypedDict):
 
 
 class FirstOffsetRecord(TypedDict):
-    """Where a broker's replicas began before its restart, and what the runs have found since."""
+    """Where a broker's replicas began before its restart, or when its new process was first seen to have them whole."""
 
     topics: list[TopicStarts]
     gap: str | None
@@ -54,21 +53,6 @@ def decode_starts(topics: Iterable[TopicStarts], states: Iterable[PartitionState
     recorded = _index_starts(topics)
     found = {state.key: recorded.get((state.topic, uuid_to_text(state.topic_id), state.partition)) for state in states}
     return {key: start for key, start in found.items() if start is not None}
-
-
-def replace_starts(
-    topics: Iterable[TopicStarts], *, removed: Iterable[TopicStarts], added: Iterable[TopicStarts]
-) -> list[TopicStarts]:
-    """Return the stored form with only these partitions changed."""
-    removed_keys = _index_starts(removed).keys()
-    kept = {key: start for key, start in _index_starts(topics).items() if key not in removed_keys}
-    starts_by_topic: dict[tuple[str, str], list[EarlierStart]] = {}
-    for (name, topic_id, _), start in (kept | _index_starts(added)).items():
-        starts_by_topic.setdefault((name, topic_id), []).append(start)
-    return [
-        TopicStarts(name=name, topic_id=topic_id, partitions=starts)
-        for (name, topic_id), starts in starts_by_topic.items()
-    ]
 
 
 def _index_starts(topics: Iterable[TopicStarts]) -> dict[tuple[str, str, int], EarlierStart]:
@@ -117,18 +101,4 @@ def advance_start(before: EarlierStart, state: PartitionState, offset: int, brok
         is_sample_kept = offset <= max(before["offset"], before["sample"]["offset"])
         if is_sample_kept:
             start["sample"] = before["sample"]
-    return start
-
-
-def mark_loss(loss: Trim) -> EarlierStart:
-    """Return the start by which a later run finds this loss, even after the other replicas have adopted it."""
-    if loss.before is not None and "lost_until" in loss.before:
-        return loss.before
-    start = _describe_start(loss.state, loss.earlier_offset, broker_epoch=None)
-    # The loss counts until its newest record would have expired, which may be from just now.
-    start["sample"] = RecordPosition(offset=loss.earlier_offset, timestamp=int(time.time() * 1000))
-    start["lost_until"] = loss.first_offset
-    if loss.before is not None:
-        # The election has happened, so the epoch from before it must stay.
-        start["leader_epoch"] = loss.before["leader_epoch"]
     return start

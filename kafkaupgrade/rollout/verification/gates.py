@@ -206,7 +206,7 @@ def _build_failure(context: RunContext, gate: _Gate, result: Assessment) -> Step
     if recoveries := [finding for finding in result.blockers if finding.is_from(no_recovery_is_interrupted)]:
         recovering_ids = {suspect_id for finding in recoveries for suspect_id in finding.node_ids}
         failure.remedy = f"Wait until the broker has recovered, and {RESUME}."
-        failure.condition = "If it is stuck"
+        failure.condition = "If it is stuck, and may begin its recovery again"
         failure.accept = [f"{RECOVERING}={stopped_id}" for stopped_id in gate.node_ids if stopped_id in recovering_ids]
     else:
         _choose_remedy(context, result, failure)

@@ -6,7 +6,10 @@ happen when the next node stops. The *probe* is the one partition that risks tha
 
 from __future__ import annotations
 
+import math
 from typing import TypedDict
+
+import trio
 
 from kafkaproto.client import AdminError, ClientError
 from kafkaproto.client.errors import error_name
@@ -24,9 +27,10 @@ from kafkaupgrade.rollout.cluster.partition_requests import (
     read_partitions,
 )
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.rollout.events import EventKind
+from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.rollout.verification.lost_followers import describe_repair, find_lost_followers
+from kafkaupgrade.text.document import Item, Section
 from kafkaupgrade.text.wording import format_count, format_names
 
 LEADERSHIP = "leadership"
@@ -36,6 +40,8 @@ _LAG_TIMES_TO_SHRINK = 1.5
 """A leader looks for lagging followers at each half of the lag time."""
 _MARGIN_S = 5
 """Lets the leader learn of its election, and the controller of the smaller ISR."""
+_RETURN_S = 90
+"""How long the followers of a probe get to return. It outlasts a DNS entry that they have cached for a minute."""
 _MAX_PROBES = 3
 """Bounds the watch where topics come and go all the time."""
 _PROBE_LOST = "its partition was moved or deleted during the watch"
@@ -73,6 +79,9 @@ class LeadershipCheck(Check[LeadershipRecord]):
         self._followers: set[int] = set()
         self._leads_probe = False
         self._knows_lag_time = False
+        self._deadline = math.inf
+        """When the followers of the probe must be in sync."""
+        self._has_lost_followers = False
 
     @classmethod
     async def record(cls, node: StoppingNode) -> LeadershipRecord | None:
@@ -157,6 +166,9 @@ class LeadershipCheck(Check[LeadershipRecord]):
                 return f"the election returned {error_name(errors[probe.key])}"
         self._probe = probe
         self._followers = set(probe.isr) - {self._node_id}
+        # Otherwise the gate of the watch would fail first, and blame the followers.
+        self._deadline = trio.current_time() + self._context.options.wait_s
+        self._has_lost_followers = False
         message = f"It leads partition {probe.key} again. It gets the others once the followers have stayed in sync."
         self._context.emit(EventKind.NOTICE, message, self._node_id)
         return None
@@ -180,7 +192,7 @@ class LeadershipCheck(Check[LeadershipRecord]):
         return not state.topic.startswith("__") and self._node_id in state.isr and len(state.isr) > 1
 
     async def check_round(self, facts: ClusterFacts) -> None:
-        """Raise ``StepError`` if a running follower has left the ISR of the probe."""
+        """Raise ``StepError`` if a running follower has left the ISR of the probe, and has not returned in time."""
         if self._probe is None:
             return
         try:
@@ -196,17 +208,33 @@ class LeadershipCheck(Check[LeadershipRecord]):
             return
         lost_followers = await find_lost_followers(self._context, facts, self._node_id)
         # The gate explains a follower that is down, or that has a defect of its own.
-        if lost_ids := self._followers.intersection(lost_followers.get(state.key, ())):
-            followers = format_names("broker", sorted(lost_ids))
+        lost_ids = self._followers.intersection(lost_followers.get(state.key, ()))
+        if not lost_ids:
+            return
+        followers = format_names("broker", sorted(lost_ids))
+        seen = f"It leads partition {state.key}, and {followers} fell out of sync with it."
+        repair = describe_repair(self._context, self._node_id, lost_followers)
+        if trio.current_time() >= self._deadline:
             raise StepError(
                 f"Node {self._node_id} cannot lead.",
-                [f"It leads partition {state.key}, and {followers} fell out of sync with it."],
+                [seen],
                 node_id=self._node_id,
-                preparation=describe_repair(self._context, self._node_id, lost_followers),
+                preparation=repair,
                 remedy=f"Then {RESUME}, which runs COMMAND if the node is down.",
                 condition="If the followers have caught up by themselves, and you want to skip this check",
                 accept=[f"risk={LEADERSHIP}"],
             )
+        if not self._has_lost_followers:
+            self._has_lost_followers = True
+            self._deadline = min(self._deadline, trio.current_time() + _RETURN_S)
+            self._warn_of_lost_followers(seen, repair)
+
+    def _warn_of_lost_followers(self, seen: str, repair: Item) -> None:
+        """Report the remedy at once, since the partition may reject writes while the run waits."""
+        remaining_s = self._deadline - trio.current_time()
+        message = f"Warning: {seen} They get {remaining_s:.0f} s to return."
+        fields = {"remedy": "\n".join([repair.text, *repair.commands])}
+        self._context.publish(Event(EventKind.NOTICE, message, self._node_id, fields, [Section("Remedy", [repair])]))
 
     async def end_watch(self, facts: ClusterFacts) -> bool:
         """Give the broker its other partitions after the watch, and return whether any has moved."""

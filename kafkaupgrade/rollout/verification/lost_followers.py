@@ -10,10 +10,9 @@ from collections.abc import Iterable
 from kafkaproto.client import ClientError
 from kafkaproto.tools.connection_options import format_option
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.planning.plan_gates import format_announcements
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, read_partitions
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.text import remedies
+from kafkaupgrade.rollout.verification.repair_gates import format_repair_gate
 from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_names
 
@@ -43,11 +42,11 @@ async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id:
 def describe_repair(context: RunContext, node_id: int, partitions: Iterable[PartitionKey]) -> Item:
     """Return the repair of the leader of these partitions, with a gate that accepts their outage."""
     topics = sorted({key.topic for key in partitions})
-    options = ["--node-id", str(node_id), *format_option("--accept-outage", ",".join(topics))]
-    options += format_announcements(context.approval.announced.get(node_id, ()))
     return Item(
-        "Check the certificate, the address and the firewall of its inter-broker listener. If the repair needs a "
+        f"If the IP address of node {node_id} has changed, its followers may have cached the old one from DNS. Then "
+        "wait until that entry expires, since a restart can bring yet another address. Otherwise check the "
+        "certificate, the address and the firewall of its inter-broker listener. Only if that repair needs a "
         f"restart, pass this gate and stop node {node_id}. Until it is back, those partitions of "
         f"{format_names('topic', topics)} may be offline.",
-        [remedies.run_gate("ok-to-stop", options, context.access.describe_connection())],
+        [format_repair_gate(context, node_id, format_option("--accept-outage", ",".join(topics)))],
     )

@@ -10,41 +10,60 @@ from collections.abc import Sequence
 
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.inspection.command_options import PLACEHOLDER
-from kafkaupgrade.planning.plan_gates import format_announcements
-from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS
+from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, OLDER_LOSS
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.first_offsets import Trim
+from kafkaupgrade.rollout.verification.known_losses import identify_replica
+from kafkaupgrade.rollout.verification.repair_gates import format_repair_gate
 from kafkaupgrade.text import remedies
 from kafkaupgrade.text.document import Detail, Item
 from kafkaupgrade.text.wording import format_names
 
-_CAUSE = "If COMMAND has deleted the files, correct it, since it may do the same to each node."
+_COMMAND_AS_CAUSE = "If COMMAND has deleted the files, correct it, since it may do the same to each node."
 
 
 def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Trim]) -> StepError:
-    """Return the failure. Its advice begins with the records that would be deleted first."""
+    """Return the failure for these open losses. Its advice begins with the records that would be deleted first."""
     losses = sorted(losses, key=lambda loss: loss.state.key)
     adopted = [loss for loss in losses if loss.is_adopted]
     repairable = [loss for loss in losses if not loss.is_adopted]
+    open_losses = context.state.losses.open
+    is_older = all(open_losses[identify_replica(node_id, loss.state)].is_older for loss in losses)
+
     steps: list[str | Detail] = []
     if adopted:
         headline = f"Node {node_id} has lost its oldest records, and the other replicas have adopted its first offset."
-        urgency = _describe_rescue(node_id, adopted)
+        advice = _describe_rescue(node_id, adopted)
         steps += _list_rescue_steps(adopted)
+    elif is_older:
+        headline = f"Node {node_id} lacks old records that other replicas have."
+        advice = (
+            f"The usual cause is a retention that was raised after node {node_id} had applied the earlier value, and "
+            "before its leaders had. Accept the loss if you no longer need those records, or else repair the replicas."
+        )
+        steps.append(_describe_cost_of_election(node_id, losses))
     else:
         headline = f"Node {node_id} has lost its oldest records, and Kafka itself can elect it within minutes."
-        urgency = f"Act now: once Kafka elects node {node_id}, the other replicas delete those records too."
+        advice = f"Act now: once Kafka elects node {node_id}, the other replicas delete those records too."
     if repairable:
         steps += _list_repair_steps(context, facts, node_id, repairable)
+
+    changed_ids = {node.node_id for node in context.state.changes}
+    if is_older:
+        age = "was measured before that node's restart" if changed_ids else "is older than the rollout"
+        headline += f" This loss {age}."
+    elif node_id in changed_ids:
+        steps.append(_COMMAND_AS_CAUSE)
     return StepError(
         headline,
         map(_describe_loss, losses),
         node_id=node_id,
-        preparation=Item(urgency, details=[*steps, _CAUSE]),
+        preparation=Item(advice, details=steps),
         remedy=f"Then start node {node_id}, and {RESUME}." if repairable else "",
-        condition="To go on without those records",
-        accept=[f"{DATA_LOSS}={node_id}"],
+        condition="To go on, and lose those records on all replicas",
+        accept=[f"{OLDER_LOSS if is_older else DATA_LOSS}={node_id}"],
+        is_urgent=bool(adopted) or not is_older,
     )
 
 
@@ -52,7 +71,15 @@ def _describe_loss(loss: Trim) -> str:
     earlier = "it began" if loss.is_adopted else f"that of broker {loss.state.leader} begins"
     return (
         f"Its replica of {loss.state.key} begins at offset {loss.first_offset}, but {earlier} at "
-        f"{loss.earlier_offset}. Its retention has not deleted those records."
+        f"{loss.earlier_offset}. Its present retention would keep those records."
+    )
+
+
+def _describe_cost_of_election(node_id: int, losses: Sequence[Trim]) -> Detail:
+    entries = [(loss, f"{loss.state.key} ({loss.earlier_offset} to {loss.first_offset - 1})") for loss in losses]
+    return Detail(
+        f"If node {node_id} is elected, as when a leader stops, the other replicas delete these offsets too:",
+        _format_by_topic(entries),
     )
 
 
@@ -84,9 +111,7 @@ def _list_rescue_steps(losses: Sequence[Trim]) -> list[str | Detail]:
 
 
 def _list_repair_steps(context: RunContext, facts: ClusterFacts, node_id: int, losses: Sequence[Trim]) -> list[Detail]:
-    announced = () if context.state.approval is None else context.approval.announced.get(node_id, ())
-    options = ["--node-id", str(node_id), *format_announcements(announced)]
-    gate = remedies.run_gate("ok-to-stop", options, context.access.describe_connection())
+    gate = format_repair_gate(context, node_id)
     leaders = [facts.brokers[leader_id] for leader_id in sorted({loss.state.leader for loss in losses})]
     bootstrap_servers = next((str(leader.address) for leader in leaders if leader.address), PLACEHOLDER)
     topics = list(dict.fromkeys(loss.state.topic for loss in losses))

@@ -9,10 +9,9 @@ from __future__ import annotations
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.partitions import Layout
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.planning.plan_gates import format_announcements
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
-from kafkaupgrade.text import remedies
+from kafkaupgrade.rollout.verification.repair_gates import format_repair_gate
 from kafkaupgrade.text.document import Item
 from kafkaupgrade.text.wording import format_names
 
@@ -40,8 +39,6 @@ def build_restart_request(
     context: RunContext, node_id: int, topics: tuple[str, ...], restoration: Item | None
 ) -> StepError:
     """Return the failure that asks for the restart, with a gate that permits it, and any advice for a volume."""
-    options = ["--node-id", str(node_id), "--accept-recovering"]
-    options += format_announcements(context.approval.announced.get(node_id, ()))
     return StepError(
         f"Node {node_id} needs one more restart.",
         [f"It serves, but has partitions of {format_names('topic', topics)} that have no leader."],
@@ -49,7 +46,7 @@ def build_restart_request(
         preparation=Item(
             "That happens after a change of volumes, so check that it has the intended ones. Then pass this gate, and "
             f"restart node {node_id}.",
-            [remedies.run_gate("ok-to-stop", options, context.access.describe_connection())],
+            [format_repair_gate(context, node_id, ["--accept-recovering"])],
             details=[] if restoration is None else [restoration.text, *restoration.details],
         ),
         remedy=f"Once it serves, {RESUME}.",

@@ -56,6 +56,10 @@ def test_demo_stops_at_the_broken_node_then_holds_and_completes(output):
     ]
 
 
+def test_demo_shuts_its_nodes_down_without_a_warning(output):
+    assert "Warning" not in output
+
+
 def test_demo_fits_a_terminal_and_pauses_with_the_cause_on_screen(tmp_path):
     columns = 80
     with running_on_terminal(["demo"], columns, tmp_path) as screen:

@@ -147,6 +147,11 @@ def list_own_gaps(ending):
     return gaps
 
 
+def list_items(ending, title):
+    """Return the texts that an ending prints under this heading."""
+    return [item.text for section in ending.sections if section.title == title for item in section.items]
+
+
 def check_stopped_at_first(cluster, ending, *accept):
     assert (ending.kind, ending.node_id, ending.fields["accept"]) == ("failed", FIRST, list(accept)), ending
     assert cluster.restarted_ids == [FIRST]

@@ -160,7 +160,9 @@ async def test_reason_of_a_failed_command_precedes_the_verification_of_the_other
     async with serve_brokers(tmp_path) as cluster:
         await fail_commands(cluster, 11)
 
-        assert "no route to the host" in cluster.list_events("notice")[-1].message
+        messages = [event.message for event in cluster.events]
+        position = next(index for index, message in enumerate(messages) if "no route to the host" in message)
+        assert (cluster.events[position].kind, cluster.events[position + 1 :][-2].kind) == ("notice", "restarted")
 
 
 @virtually

@@ -113,7 +113,7 @@ async def test_broker_is_not_stopped_while_that_could_elect_a_follower_with_a_lo
         logs.trim(3, LOST)
 
         ending = await cluster.apply(**ONE_NODE)
-        assert (ending.node_id, ending.fields["accept"], cluster.restarted_ids) == (3, ["data-loss=3"], [])
+        assert (ending.node_id, ending.fields["accept"], cluster.restarted_ids) == (3, ["older-loss=3"], [])
         ending = await cluster.apply(accept=["data-loss=3"], **ONE_NODE)
 
     assert find_gap(ending, "On node 3, first offsets: a loss was accepted")

@@ -8,13 +8,13 @@ import pytest
 from kafkaproto.client import ClientError
 from kafkaupgrade import Goal
 from kafkaupgrade.rollout.verification import first_offset_check
-from kafkaupgrade.rollout.verification.first_offset_records import replace_starts
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     FIRST,
     HIDDEN_LOG,
     QUICK,
     check_stopped_at_first,
+    list_items,
     virtually,
 )
 from tests.unit.kafkaupgrade.rollout.simulated_logs import HOUR_MS
@@ -64,7 +64,7 @@ async def test_restart_that_an_earlier_release_has_begun_is_still_compared_with_
 
 
 @virtually
-async def test_command_that_balances_the_leaders_follows_a_warning_if_it_could_spread_a_loss(tmp_path):
+async def test_no_election_is_offered_if_each_misplaced_partition_has_a_loss(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
         trim_at_start(cluster, logs)
 
@@ -80,8 +80,8 @@ async def test_command_that_balances_the_leaders_follows_a_warning_if_it_could_s
         cluster.start = start_and_lead
         ending = await cluster.apply(accept=[LOSS], **QUICK)
 
-    (leaders,) = [section for section in ending.sections if section.title == "Leaders"]
-    assert leaders.items[0].text.startswith("Warning: an election of broker 2")
+    assert (ending.fields["misplacedLeaders"], ending.fields["electLeaders"]) == (1, None)
+    assert list_items(ending, "Leaders")[0].startswith("Elect no leader for partition orders-0")
 
 
 def fail_once(cluster, *, after_restart):
@@ -115,7 +115,7 @@ async def test_repeated_restart_compares_the_followers_again(tmp_path):
         await cluster.apply()
         logs.trim(3, LOST)
 
-        assert ((await cluster.apply()).fields["accept"], cluster.restarted_ids) == (["data-loss=3"], [])
+        assert ((await cluster.apply()).fields["accept"], cluster.restarted_ids) == (["older-loss=3"], [])
 
 
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
@@ -143,7 +143,7 @@ async def test_loss_of_a_follower_stops_each_run_until_it_is_repaired(tmp_path, 
 
         ending = await cluster.apply(**QUICK)
 
-    assert ending.fields.get("accept") == (None if is_repaired else ["data-loss=3"])
+    assert ending.fields.get("accept") == (None if is_repaired else ["older-loss=3"])
     assert ("copy the segments" in str(ending.fields["goOn"])) != is_repaired
 
 
@@ -205,13 +205,6 @@ async def test_loss_of_a_follower_stops_the_hold_although_no_node_is_left_to_sto
         ending = await cluster.apply(accept=["data-loss=3"], **upgrade)
 
     assert (ending.kind, bool(find_gap(ending, "On node 3, first offsets: a loss was accepted"))) == ("held", True)
-
-
-def test_nodes_of_a_batch_keep_each_others_losses():
-    def build_topics(*indexes):
-        return [{"name": "orders", "topic_id": "a", "partitions": [{"partition": index} for index in indexes]}]
-
-    assert replace_starts(build_topics(0, 1), removed=build_topics(0), added=build_topics(7)) == build_topics(1, 7)
 
 
 @virtually

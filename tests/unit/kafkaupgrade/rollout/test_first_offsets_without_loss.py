@@ -160,7 +160,7 @@ async def test_number_of_requests_does_not_grow_with_the_partitions(tmp_path, of
         counts.append((sum(isinstance(body, ListOffsetsRequest) for body in bodies), len(described)))
 
     assert counts[0] == counts[1]
-    assert counts[0][0] <= (16 if offset == 100 else 28)
+    assert counts[0][0] <= (19 if offset == 100 else 31)
 
 
 @virtually

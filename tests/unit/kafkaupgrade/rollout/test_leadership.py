@@ -13,6 +13,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade import RunOptions, check_stop, inspect_cluster_async
 from kafkaupgrade.rollout.endings import balance
 from kafkaupgrade.text.acl_caution import ACL_CAUTION
+from mockcontroller.controller.combined_nodes import reconcile
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     FIRST,
@@ -22,6 +23,7 @@ from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     SHORT_LAG_TIME,
     WATCH_S,
     check_stopped_at_first,
+    list_items,
     list_own_gaps,
     serve,
     virtually,
@@ -52,6 +54,40 @@ async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped
     assert check_stop(facts, FIRST).outcome == "blocked"
     assert check_stop(facts, FIRST, accept_outage=["other"]).outcome == "blocked"
     assert check_stop(facts, FIRST, accept_outage=["orders"]).outcome == "passed"
+
+
+@pytest.mark.parametrize(("return_s", "kind"), [(62, "paused"), (95, "failed")])
+@virtually
+async def test_followers_of_the_probe_get_90_seconds_to_return_after_a_warning_with_the_remedy(
+    tmp_path, return_s, kind
+):
+    async with serve(tmp_path) as cluster, trio.open_nursery() as nursery:
+        times = {}
+
+        async def cache_old_address():
+            await trio.sleep(3)
+            await cluster.shrink_isr("orders", 1)
+            times["dropped"] = trio.current_time()
+            await trio.sleep(return_s)
+            cluster.simulated.raft.broker_state.lagging.clear()
+            await cluster.simulated.settle()
+            await reconcile(cluster.simulated.raft)
+
+        def follow(event):
+            times["warned" if "remedy" in event.fields else event.kind] = trio.current_time()
+            if "leads partition orders-1 again" in event.message:
+                nursery.start_soon(cache_old_address)
+
+        cluster.on_event = follow
+        ending = await cluster.apply(wait_s=600, max_nodes=1)
+
+    (warning,) = [event for event in cluster.events if "remedy" in event.fields]
+    assert ("orders-1" in warning.message, "DNS" in warning.fields["remedy"]) == (True, True)
+    assert times["warned"] - times["dropped"] < 3
+    assert ending.kind == kind
+    if kind == "failed":
+        assert 90 <= times["failed"] - times["warned"] < 93
+        assert ending.fields["goOn"].index("DNS") < ending.fields["goOn"].index("ok-to-stop")
 
 
 @virtually
@@ -121,8 +157,7 @@ async def test_a_denied_election_stops_nothing(tmp_path):
         ending = await cluster.apply()
 
     assert list_own_gaps(ending) == ["On nodes 1, 2, 3, leadership: an election needs ALTER permission on the cluster."]
-    (gaps,) = [section for section in ending.sections if section.title == "Not verified"]
-    assert gaps.items[-2].text == ACL_CAUTION
+    assert list_items(ending, "Not verified")[-1] == ACL_CAUTION
 
 
 @virtually

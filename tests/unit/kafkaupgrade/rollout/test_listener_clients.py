@@ -12,9 +12,8 @@ from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResu
 from kafkaupgrade.rollout.endings.gaps import LIMITS_PAGE
 from kafkaupgrade.rollout.verification import authentication, listener_check
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
-from kafkaupgrade.text.acl_caution import ACL_CAUTION
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, stop, with_topic_configs
-from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, QUICK, serve, virtually
+from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, QUICK, list_items, serve, virtually
 
 PLAINTEXT = {"protocol": "PLAINTEXT"}
 TLS = {"protocol": "SSL", "issuer": "CN=a"}
@@ -141,18 +140,18 @@ def bind_other_listener(cluster):
 
 
 def list_printed_gaps(ending):
-    return [item.text for section in ending.sections if section.title == "Not verified" for item in section.items]
+    return list_items(ending, "Not verified")
 
 
-def test_limits_of_every_run_take_the_last_line_and_stay_in_json(cluster, change):
+def test_limits_of_every_run_have_their_own_line_and_stay_in_json(cluster, change):
     change(MUTUAL, MUTUAL)
 
     ending = cluster.apply()
 
-    *gaps, caution, limits = list_printed_gaps(ending)
-    assert caution == ACL_CAUTION
+    gaps = list_printed_gaps(ending)
+    (limits,) = list_items(ending, "Limits of every run")
     assert limits.startswith("No record was written or read")
-    assert limits.endswith(f". As in every run: TLS chains, other credentials. See {LIMITS_PAGE}")
+    assert limits.endswith(f". Also not seen: TLS chains, other credentials. See {LIMITS_PAGE}")
     assert len(ending.fields["notVerified"]) == len(gaps) + 3
     assert 'but only of issuer "CN=a"' in cluster.list_events("restarted")[0].message
 

@@ -15,7 +15,8 @@ from tests.unit.kafkaupgrade.clusters import build_cluster, configure
 
 GATE = """#!/bin/sh
 case "$*" in *--release-version*) exit "${HAS_OLD_RELEASE:-1}" ;; esac
-line="$1 $(echo "$*" | sed 's/.*--node-id \\([0-9]*\\).*/\\1/')"
+node=$(echo "$*" | sed -n 's/.*--node-id \\([0-9]*\\).*/\\1/p')
+line="$1 ${node:-all}"
 echo "$line" >>log
 [ "$line" != "${FAILING:-}" ]
 """
@@ -147,7 +148,7 @@ def test_the_script_has_a_node_before_its_command_runs(cluster):
     assert "Rolls back nodes 3, 2," in scripts[1]
 
 
-@pytest.mark.parametrize(("variables", "expected"), [({}, []), ({"RESTORED": "yes"}, STEPS)])
+@pytest.mark.parametrize(("variables", "expected"), [({}, []), ({"RESTORED": "yes"}, [*STEPS, "health all"])])
 def test_edited_configs_must_be_restored_first(cluster, roll_back, variables, expected):
     cluster.facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})
 

@@ -31,7 +31,7 @@ def test_version_1_is_migrated_whole_and_written_only_for_its_owner(tmp_path):
 
     write_state(path, read_state(VERSION_1))
 
-    expected = json.loads(VERSION_1.read_text()) | {"version": 4}
+    expected = json.loads(VERSION_1.read_text()) | {"version": 5}
     expected["approval"]["contacts"] = {}
     progress = expected["progress"]
     progress["restarted"][0]["roles"] = None
@@ -41,6 +41,7 @@ def test_version_1_is_migrated_whole_and_written_only_for_its_owner(tmp_path):
     account = {"gaps": [ANY], "process": process, "release": "4.2", "evidence": {}, "incident": None}
     progress.update(accounts={"2": {**account, "lasting_gaps": []}}, command_options=None)
     progress.update(other_changes=progress.pop("unverified"), steps=progress.pop("taken_steps"), replaced_goals=[])
+    progress["losses"] = {"open": [], "accepted": [], "settled_ids": []}
     assert json.loads(path.read_text()) == expected
     assert read_state(path) == read_state(VERSION_1)
     assert path.stat().st_mode & 0o077 == 0
@@ -75,7 +76,7 @@ def test_a_named_pipe_is_rejected_instead_of_awaited(cluster):
     [
         (r"(?s).+", "", "Expecting value"),
         (r"(?s).+", "[]", "not a state file"),
-        (r'"version": 1', '"version": 5', "version 5"),
+        (r'"version": 1', '"version": 6', "version 6"),
         (r'"must_hold": true', '"must_hold": false', "although a restart is pending"),
         (r'"unverified": \[\]', '"unverified": [1]', ".progress.unverified has an invalid value"),
         (r'"must_hold": true,', "", ".progress.must_hold is missing"),

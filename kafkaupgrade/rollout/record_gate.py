@@ -1,0 +1,234 @@
+"""``--keep-records`` of the gates, by which the rollback script and a repair by hand obey what a run would.
+
+The gate repeats a run's comparison of first offsets. A state file adds what the cluster cannot show: which losses were
+accepted, which have spread since a run found them, and which broker has a retention that a run has rejected.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import aclosing
+from dataclasses import replace
+from pathlib import Path
+from typing import Any
+
+import trio
+
+from kafkaproto.client import ClientError
+from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.checks.findings import Finding, Rule, Severity
+from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.gate_terms import STATE_FILE
+from kafkaupgrade.facts.outcome import Outcome
+from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.inspection.inputs import Inputs
+from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
+from kafkaupgrade.inspection.wait_clock import WaitClock
+from kafkaupgrade.inspection.waiting import repeat_for_gate
+from kafkaupgrade.rollout.cluster.access import ClusterAccess
+from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState, read_partitions
+from kafkaupgrade.rollout.cluster.replica_logs import LEADER_HAS_MOVED
+from kafkaupgrade.rollout.errors import RolloutError
+from kafkaupgrade.rollout.state.journal import Journal
+from kafkaupgrade.rollout.state.records import State
+from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
+from kafkaupgrade.rollout.verification.concurrency import run_for_each
+from kafkaupgrade.rollout.verification.config_comparison import record_settings
+from kafkaupgrade.rollout.verification.first_offsets import FirstOffsets, Trim
+from kafkaupgrade.rollout.verification.known_losses import identify_replica, is_accepted, list_lost_starts
+from kafkaupgrade.rollout.verification.offset_survey import survey_followers
+from kafkaupgrade.rollout.verification.rejected_retentions import RejectedRetention, list_rejected_retentions
+from kafkaupgrade.text.advice import Advice
+from kafkaupgrade.text.wording import format_names
+
+_RULE = "records_are_kept"
+_REASON = "Once a broker that lacks old records leads, the other replicas delete those records too."
+_SOURCE = "measured on 3.9.1 to 4.4.0"
+_FIRST_OFFSETS = "the first offsets"
+_REPAIR = Advice.of("repair the replicas first: see docs/reference/verification.md#repair-the-replica")
+
+
+def read_known_state(path: str | None) -> State:
+    """Return what the runs of a rollout have stored, or an empty state without a path. Raises ``RolloutError``."""
+    if path is None:
+        return State()
+    # To a run, a missing file is a new rollout. Here it would hide each known loss.
+    if not Path(path).exists():
+        raise RolloutError(f"{STATE_FILE} {path}: no such file")
+    return Journal.open(Path(path), RECORD_TYPES, is_dry_run=True).state
+
+
+async def wait_for_record_gate(
+    check: Callable[[ClusterFacts], Assessment],
+    options: Mapping[str, Any],
+    clock: WaitClock,
+    state: State,
+    **terms: Any,
+) -> Assessment:
+    """Do the work of `wait_for_gate`, and compare the replicas in each round that passes otherwise.
+
+    Raises ``RolloutError`` too, if the state is that of another cluster.
+    """
+    inputs = Inputs(**options)
+    findings: list[Finding] | None = None
+
+    async def inspect() -> ClusterFacts:
+        nonlocal findings
+        facts = await access.inspect_for_gate()
+        if state.cluster_id is not None and isinstance(facts.cluster_id, str) and facts.cluster_id != state.cluster_id:
+            raise RolloutError(f"{STATE_FILE} is for cluster {state.cluster_id}, not {facts.cluster_id}")
+        assessment = check(facts)
+        is_passed = assessment.outcome is Outcome.PASSED
+        findings = await _RecordComparison(access, assessment.situation, state).list_findings() if is_passed else None
+        return facts
+
+    def check_with_records(facts: ClusterFacts) -> Assessment:
+        assessment = check(facts)
+        if findings is None:
+            return assessment
+        result = Rule(_RULE, _REASON, _SOURCE, lambda _: findings or ()).apply(assessment.situation)
+        return replace(assessment, results=(*assessment.results, result))
+
+    async with aclosing(ClusterAccess(inputs, cluster_id=None, approval=None)) as access:
+        return await repeat_for_gate(inspect, check_with_records, clock, **terms)
+
+
+class _RecordComparison:
+    """One round. ``ok-to-stop`` judges the brokers that the stop could elect, and ``health`` judges all."""
+
+    def __init__(self, access: ClusterAccess, situation: Situation, state: State) -> None:
+        self._access = access
+        self._situation = situation
+        self._facts = situation.facts
+        self._judges_all = not situation.stopped_ids
+        # A node that is down can only be started, which nothing may prevent.
+        down_ids = {broker.node_id for broker in self._facts.brokers.values() if broker.running is False}
+        self._stopped_ids = situation.stopped_ids.intersection(self._facts.brokers) - down_ids
+        self._losses = state.losses
+        self._retentions = list_rejected_retentions(state)
+
+    async def list_findings(self) -> list[Finding]:
+        """Return a finding for each loss, and for whatever could not be compared."""
+        if not self._judges_all and not self._stopped_ids:
+            return []
+        try:
+            states = list(await read_partitions(self._access, self._facts))
+        except ClientError as error:
+            knows_loss = bool(self._losses.open or self._retentions)
+            return [_report_gap(_FIRST_OFFSETS, Unknown(str(error)), (), knows_loss=knows_loss)]
+
+        replicas_by_id = self._select_replicas(states)
+        findings = []
+        compared_by_id = replicas_by_id
+        if self._judges_all:
+            survey = await survey_followers(self._access, self._facts, states)
+            findings += [_report_gap(_FIRST_OFFSETS, unknown, [node_id]) for node_id, unknown in survey.unread.items()]
+            compared_by_id = {
+                node_id: self._add_known_losses(node_id, survey.ahead.get(node_id, ()), replicas)
+                for node_id, replicas in replicas_by_id.items()
+            }
+        limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
+
+        async def judge(node_id: int) -> list[Finding]:
+            async with limiter:
+                of_offsets = await self._compare_offsets(node_id, compared_by_id[node_id])
+                retention = self._retentions.get(node_id)
+                is_at_stake = any(map(self._could_change_leader, replicas_by_id[node_id]))
+                of_configs = await self._compare_retention(node_id, retention) if retention and is_at_stake else []
+            return [*of_offsets, *of_configs]
+
+        for of_broker in await run_for_each(judge, sorted(replicas_by_id)):
+            findings += of_broker
+        return findings
+
+    def _could_change_leader(self, state: PartitionState) -> bool:
+        return self._judges_all or state.leader in self._stopped_ids
+
+    def _has_known_loss(self, node_id: int, state: PartitionState) -> bool:
+        return bool(self._losses.open) and identify_replica(node_id, state) in self._losses.open
+
+    def _select_replicas(self, states: Sequence[PartitionState]) -> dict[int, list[PartitionState]]:
+        """Return the partitions of which each broker's replica must be judged."""
+        replicas_by_id: dict[int, list[PartitionState]] = {}
+        for state in states:
+            loses_replica = not self._stopped_ids.isdisjoint(state.replicas)
+            for node_id in set(state.replicas) - self._stopped_ids:
+                is_at_stake = self._could_change_leader(state) or (
+                    loses_replica and self._has_known_loss(node_id, state)
+                )
+                if is_at_stake and (self._judges_all or self._could_lead(node_id, state)):
+                    replicas_by_id.setdefault(node_id, []).append(state)
+        return replicas_by_id
+
+    def _could_lead(self, node_id: int, state: PartitionState) -> bool:
+        """Return whether a broker is in sync, or may be before the stop."""
+        broker = self._facts.brokers.get(node_id)
+        return node_id in state.isr or (broker is not None and broker.running is True)
+
+    def _add_known_losses(
+        self, node_id: int, ahead: Sequence[PartitionState], replicas: Sequence[PartitionState]
+    ) -> list[PartitionState]:
+        ahead_keys = {state.key for state in ahead}
+        return [state for state in replicas if state.key in ahead_keys or self._has_known_loss(node_id, state)]
+
+    async def _compare_offsets(self, node_id: int, states: Sequence[PartitionState]) -> list[Finding]:
+        known = list_lost_starts(self._losses, node_id, states)
+        comparison = await FirstOffsets(self._access, self._facts, node_id, known).compare(states)
+        trims = [trim for trim in comparison.losses.values() if not is_accepted(self._losses, node_id, trim)]
+        gaps = {
+            _report_gap(_FIRST_OFFSETS, unknown, [node_id], knows_loss=key in known): None
+            for key, unknown in (comparison.unread | comparison.doubts).items()
+        }
+        return [*self._report_losses(node_id, trims), *gaps]
+
+    def _report_losses(self, node_id: int, trims: Sequence[Trim]) -> Iterator[Finding]:
+        unspread = [trim.state.key for trim in trims if not trim.is_adopted and self._could_change_leader(trim.state)]
+        if unspread:
+            text = f"{_describe_lack(node_id, unspread)} {self._describe_election(node_id)}"
+            yield Finding(Severity.HAZARD, text, _REPAIR, node_ids=(node_id,), is_lasting=True)
+        if adopted := [trim.state.key for trim in trims if trim.is_adopted]:
+            text = (
+                f"{_describe_lack(node_id, adopted)} The other replicas have adopted its first offset, and delete "
+                "their earlier segments at their next start or retention check."
+            )
+            advice = Advice.of("copy those segments first")
+            yield Finding(Severity.HAZARD, text, advice, node_ids=(node_id,), is_lasting=True)
+
+    def _describe_election(self, node_id: int) -> str:
+        if self._judges_all:
+            return f"Once Kafka elects broker {node_id}, the other replicas delete those records too."
+        return f"This stop could elect broker {node_id}, and the other replicas would then delete those records too."
+
+    async def _compare_retention(self, node_id: int, retention: RejectedRetention) -> list[Finding]:
+        member = self._situation.members.get(node_id)
+        unknown = Unknown("the broker does not describe its configs")
+        try:
+            configs = None if member is None else await self._access.read_configs(member)
+        except ClientError as error:
+            configs, unknown = None, Unknown(str(error))
+        if configs is None:
+            return [_report_gap("the retention", unknown, [node_id], knows_loss=True)]
+
+        harms = retention.list_harms(record_settings(configs, self._facts, node_id))
+        if not harms:
+            return []
+        changes = " ".join(dict.fromkeys(harm.text for harm in harms))
+        text = f"Broker {node_id} still has the configs that a run has rejected. {changes}"
+        advice = Advice.of(f"restore its configs, and restart broker {node_id} first")
+        text = f"{text} {self._describe_election(node_id)}"
+        return [Finding(Severity.HAZARD, text, advice, node_ids=(node_id,), is_lasting=True)]
+
+
+def _describe_lack(node_id: int, keys: Collection[PartitionKey]) -> str:
+    return f"Broker {node_id} lacks the oldest records of {format_names('partition', sorted(keys))}."
+
+
+def _report_gap(subject: str, unknown: Unknown, node_ids: Sequence[int], *, knows_loss: bool = False) -> Finding:
+    """Build the finding for what could not be compared. As in a run, that stops nothing unless a loss is known."""
+    if unknown == LEADER_HAS_MOVED:
+        # The next round has the new leader.
+        return Finding(Severity.NOT_CHECKED, subject, node_ids=tuple(node_ids), unknown=unknown)
+    # An operator who must go back needs the override at once, and not after --wait.
+    severity = Severity.NOT_CHECKED if knows_loss else Severity.ASSUMPTION
+    return Finding(severity, subject, node_ids=tuple(node_ids), unknown=unknown, is_lasting=knows_loss)
