@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import os
 import shlex
 import socket
 import subprocess
@@ -14,12 +15,13 @@ from . import restart_command
 from .polling import TIMEOUT_S
 
 STATE_FILE = "kafka-upgrade-state.json"
+ROLLBACK_LOG = "rollback.log"
 
 
 class ApplyProcess(ExitStack):
     """One run in the cluster's directory, which is killed on exit. Its events go to the cluster's log."""
 
-    def __init__(self, cluster, arguments):
+    def __init__(self, cluster, arguments, output_format="json"):
         super().__init__()
         self._cluster = cluster
         self._listener = self.enter_context(socket.create_server(("127.0.0.1", 0)))
@@ -28,7 +30,7 @@ class ApplyProcess(ExitStack):
         self._was_killed = False
         _, port = self._listener.getsockname()
         program = Path(sys.executable).with_name("kafka-upgrade")
-        command = [str(program), "apply", *arguments, "--yes", "--format", "json"]
+        command = [str(program), "apply", *arguments, "--yes", "--format", output_format]
         command += ["--", sys.executable, "-I", restart_command.__file__, str(port)]
         cluster.log(f"$ {shlex.join(command)}")
         with self._stderr_file.open("w") as stderr:
@@ -54,16 +56,29 @@ class ApplyProcess(ExitStack):
         if not self._was_killed:
             assert self._process.wait() == event.get("exitCode"), self._stderr_file.read_text()
 
-    def roll_back(self, version, command, restart_count):
+    def read_text(self, command, restart_count):
+        """Return all that a run in the text format prints."""
+        for _ in range(restart_count):
+            self._serve(command)
+        text, _ = self._process.communicate(timeout=TIMEOUT_S)
+        self._cluster.log(text)
+        return text
+
+    def roll_back(self, version, command, restart_count, **variables):
         """Run the script that this run has left, whose COMMAND is the same. Returns its exit code."""
         arguments = ["sh", f"{STATE_FILE}.rollback.sh", version]
+        options = {"cwd": self._cluster.directory, "env": os.environ | variables}
         with (
-            (self._cluster.directory / "rollback.log").open("w") as log,
-            subprocess.Popen(arguments, cwd=self._cluster.directory, stdout=log, stderr=log) as script,
+            (self._cluster.directory / ROLLBACK_LOG).open("w") as log,
+            subprocess.Popen(arguments, stdout=log, stderr=log, **options) as script,
         ):
-            for _ in range(restart_count):
-                self._serve(command)
-        return script.returncode
+            try:
+                for _ in range(restart_count):
+                    self._serve(command)
+                # A script that restarts a further node would wait forever for its COMMAND.
+                return script.wait(TIMEOUT_S)
+            finally:
+                script.kill()
 
     def _serve(self, command):
         connection, _ = self._listener.accept()

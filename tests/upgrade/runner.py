@@ -18,6 +18,7 @@ from .claims import HAZARD_CHECKS
 from .client_cases import CLIENT_CHECKS
 from .cluster import Cluster
 from .effective_cases import EFFECTIVE_CHECKS
+from .ending_cases import ENDING_CHECKS
 from .fallback import FALLBACK_CHECKS
 from .feature_cases import FEATURE_CHECKS
 from .file_cases import FILE_CHECKS
@@ -53,6 +54,7 @@ def list_checks(seed, random_count):
         | STABILITY_CHECKS
         | SERVICE_CHECKS
         | SEGMENT_CHECKS
+        | ENDING_CHECKS
         | OWN_CHECKS
         | LISTENER_CHECKS
         | START_CHECKS

@@ -10,26 +10,27 @@ from contextlib import contextmanager
 from functools import partial
 
 import confluent_kafka
-import trio
 
-from kafkaproto.client import Address, ClientConfig, Connection
-from kafkaproto.client.connect import open_connection, open_stream
-from kafkaproto.constants import DEBUGGING_REPLICA_ID
-from kafkaupgrade.inspection.list_offsets import EARLIEST, LATEST, list_offsets
+from kafkaupgrade.inspection.list_offsets import LATEST
 from tests.releases import NEWEST_RELEASE
 
-from .kafka_scripts import install_scripts
-from .node import COMBINED, MIN_ISR
-from .planner import run_gate
-from .polling import TIMEOUT_S, eventually
+from .node import MIN_ISR
+from .polling import eventually
+from .segments import (
+    NODES,
+    RECORD_COUNT,
+    ROTATIONS,
+    SMALL_SEGMENTS,
+    VALUE,
+    boot_with_records,
+    lose_old_segments,
+    read_offsets,
+    repair_replicas,
+    restart_as_planned,
+)
 from .upgrade import under_load
 
-_NODES = dict.fromkeys((1, 2, 3), COMBINED)
-_ROTATIONS = [[1, 2, 3], [2, 3, 1], [3, 1, 2]]
 _ROLL = ("--restart-all", "--leaders", "restore")
-_SMALL_SEGMENTS = {"segment.bytes": "1048576", MIN_ISR: "2"}
-_VALUE = bytes(10_000)
-_RECORD_COUNT = 350
 _KINDS = {
     "time": {"retention.ms": "20000"},
     "old": {"retention.ms": "3600000"},
@@ -38,60 +39,6 @@ _KINDS = {
     "purged": {},
 }
 """The topics of a healthy cluster. The records of "old" are dated so that they expire 20 seconds after their write."""
-
-
-def _read_offsets(node, topics, selector=EARLIEST):
-    """Return the offset that this broker's own replica of each topic has, or -1."""
-    address = Address.parse(node.broker_address)
-    config = ClientConfig()
-
-    async def read():
-        deadline = trio.current_time() + TIMEOUT_S
-        connection = await open_connection(
-            open_stream, address, config, lambda stream: Connection(stream, address, config), deadline
-        )
-        try:
-            indexes = {topic: [0] for topic in topics}
-            return await list_offsets(connection, indexes, selector, deadline, replica_id=DEBUGGING_REPLICA_ID)
-        finally:
-            await connection.aclose()
-
-    return {topic.name: topic.partitions[0].offset for topic in trio.run(read).topics}
-
-
-def _boot_with_records(cluster, release, config=()):
-    """Return topics with several segments, of which each broker is the preferred leader of one."""
-    cluster.settings["auto.leader.rebalance.enable"] = "false"
-    cluster.boot(release, _NODES)
-    install_scripts(cluster)
-    topics = [f"orders{replicas[0]}" for replicas in _ROTATIONS]
-    producer = confluent_kafka.Producer(cluster.topics.make_client_config() | {"batch.num.messages": 5})
-    for topic, replicas in zip(topics, _ROTATIONS, strict=True):
-        cluster.topics.create_empty(topic, _SMALL_SEGMENTS | dict(config), replicas)
-        for number in range(_RECORD_COUNT):
-            producer.produce(topic, _VALUE, key=str(number))
-    assert producer.flush(TIMEOUT_S) == 0
-    cluster.topics.create("traffic", {MIN_ISR: "1"})
-    return topics
-
-
-def _lose_old_segments(cluster, planned):
-    """Restart a node as a cleanup of old log files would."""
-    node = cluster.nodes[planned["nodeId"]]
-    node.stop()
-    for directory in node.data_folder.glob("orders*"):
-        *old_segments, _ = sorted(directory.glob("*.log"))
-        for path in old_segments:
-            path.unlink()
-    cluster.launch(node)
-    return node
-
-
-def _restart(cluster, planned):
-    node = cluster.nodes[planned["nodeId"]]
-    node.stop()
-    node.change_as_planned(planned)
-    cluster.launch(node)
 
 
 def _delete_records(cluster, offsets):
@@ -103,45 +50,37 @@ def _delete_records(cluster, offsets):
 
 def check_lost_segments(cluster, *, release, config=(), deleted_count=0):
     """The run stops without an election, and its advice gives each replica all records back."""
-    topics = _boot_with_records(cluster, release, config)
+    topics = boot_with_records(cluster, release, config)
     if deleted_count:
         _delete_records(cluster, dict.fromkeys(topics, deleted_count))
     with under_load(cluster, final_roll=False) as executor:
-        ending = executor.apply(*_ROLL, command=partial(_lose_old_segments, cluster))
+        ending = executor.apply(*_ROLL, command=partial(lose_old_segments, cluster))
         (node_id,) = executor.list_touched_ids()
-        node = cluster.nodes[node_id]
         assert (ending["accept"], len(ending["seen"])) == ([f"data-loss={node_id}"], len(topics)), ending
         assert node_id not in [partition.leader for partition in cluster.probe.read_partitions().values()]
 
-        gate, query = re.findall(r"(?m)^kafka-\S+ .*", ending["goOn"])[:2]
-        assert run_gate(cluster, gate, TIMEOUT_S)["outcome"] == "passed"
-        node.stop()
-        leader_offsets = dict(re.findall(r"(?m)^(\S+):0:(\d+)$", cluster.shell.run(query).stdout))
-        for topic, limit in re.findall(r"(\S+)-0 \(below (\d+)\)", ending["goOn"]):
-            assert int(leader_offsets[topic]) < int(limit)
-            (node.data_folder / f"{topic}-0").rename(node.folder / f"{topic}-0")
-        cluster.start(node)
+        repair_replicas(cluster, ending)
 
-        ending = executor.apply("--restart-all", command=partial(_restart, cluster))
+        ending = executor.apply("--restart-all", command=partial(restart_as_planned, cluster))
         assert ending["event"] == "completed", ending
     for node in cluster.nodes.values():
-        assert _read_offsets(node, topics) == dict.fromkeys(topics, deleted_count)
-        assert _read_offsets(node, topics, LATEST) == dict.fromkeys(topics, _RECORD_COUNT)
+        assert read_offsets(node, topics) == dict.fromkeys(topics, deleted_count)
+        assert read_offsets(node, topics, LATEST) == dict.fromkeys(topics, RECORD_COUNT)
 
 
 def check_elected_first(cluster):
     """The run also stops if Kafka has elected the broker before COMMAND returns, while the others have the files."""
-    topics = _boot_with_records(cluster, NEWEST_RELEASE)
+    topics = boot_with_records(cluster, NEWEST_RELEASE)
 
     def lose_and_elect(planned):
-        node = _lose_old_segments(cluster, planned)
+        node = lose_old_segments(cluster, planned)
         node.wait_until_ready()
         topic = f"orders{node.node_id}"
 
         def is_adopted():
             election = "--election-type preferred --all-topic-partitions"
             cluster.shell.run_at_brokers("kafka-leader-election.sh", election)
-            return all(_read_offsets(other, [topic])[topic] > 0 for other in cluster.nodes.values())
+            return all(read_offsets(other, [topic])[topic] > 0 for other in cluster.nodes.values())
 
         eventually(is_adopted, "the followers have adopted its first offset")
 
@@ -165,7 +104,7 @@ def _writing(cluster, topics):
             count += 1
             for topic in topics:
                 age_ms = 3_580_000 if topic.startswith("old") else 0
-                producer.produce(topic, _VALUE, key=str(count % 20), timestamp=int(time.time() * 1000) - age_ms)
+                producer.produce(topic, VALUE, key=str(count % 20), timestamp=int(time.time() * 1000) - age_ms)
             producer.poll(0)
 
     with ThreadPoolExecutor(1) as pool:
@@ -178,16 +117,19 @@ def _writing(cluster, topics):
 
 
 def check_healthy_roll(cluster, *, release, goal, check_interval_ms=None):
-    """Retention, compaction and DeleteRecords stop nothing. At the default interval, a restarted broker is ahead."""
+    """Retention, compaction and DeleteRecords stop nothing, and no stop is taken for a kill.
+
+    At the default interval, a restarted broker is ahead.
+    """
     # The watch must outlast the 30 seconds after which a broker first applies retention.
     cluster.settings["replica.lag.time.max.ms"] = "24000" if check_interval_ms is None else "8000"
     if check_interval_ms is not None:
         cluster.settings["log.retention.check.interval.ms"] = str(check_interval_ms)
         cluster.settings["log.initial.task.delay.ms"] = "0"
-    cluster.boot(release, _NODES)
-    topics = {f"{kind}{replicas[0]}": (kind, replicas) for kind in _KINDS for replicas in _ROTATIONS}
+    cluster.boot(release, NODES)
+    topics = {f"{kind}{replicas[0]}": (kind, replicas) for kind in _KINDS for replicas in ROTATIONS}
     for topic, (kind, replicas) in topics.items():
-        cluster.topics.create_empty(topic, _SMALL_SEGMENTS | _KINDS[kind], replicas)
+        cluster.topics.create_empty(topic, SMALL_SEGMENTS | _KINDS[kind], replicas)
     cluster.topics.create("traffic", {MIN_ISR: "1"})
     purged = [topic for topic in topics if topic.startswith("purged")]
     ahead_topics = set()
@@ -201,20 +143,21 @@ def check_healthy_roll(cluster, *, release, goal, check_interval_ms=None):
 
     def look_for_lead(event):
         if event["event"] == "restarted":
-            offsets = {node_id: _read_offsets(node, topics) for node_id, node in cluster.nodes.items()}
+            offsets = {node_id: read_offsets(node, topics) for node_id, node in cluster.nodes.items()}
             for topic, partition in cluster.probe.read_partitions().items():
                 if topic in topics and offsets[event["nodeId"]][topic] > offsets[partition.leader][topic]:
                     ahead_topics.add(topic)
 
     with _writing(cluster, topics), under_load(cluster, final_roll=False) as executor:
-        eventually(lambda: min(_read_offsets(cluster.nodes[1], topics, LATEST).values()) > 350, "segments have rolled")
+        eventually(lambda: min(read_offsets(cluster.nodes[1], topics, LATEST).values()) > 350, "segments have rolled")
         ending = executor.apply(*goal, "--leaders", "restore", command=restart_and_delete, on_event=look_for_lead)
         assert ending["event"] in ("completed", "held"), ending
     cluster.log(f"ahead of their leaders: {sorted(ahead_topics)}")
     for event in executor.list_events("restarted"):
         assert {"first offsets", "leadership"} <= set(event["verified"]), event
+    assert [event for event in executor.list_events("notice") if "shutdown" in event["message"]] == []
     assert not re.search("first offsets|oldest records", " ".join(ending["notVerified"])), ending
-    first_offsets = _read_offsets(cluster.nodes[1], topics)
+    first_offsets = read_offsets(cluster.nodes[1], topics)
     assert [topic for topic in topics if first_offsets[topic] == 0] == ["compacted1", "compacted2", "compacted3"]
     if check_interval_ms is None:
         assert {topics[topic][0] for topic in ahead_topics} >= {"time", "old", "size"}

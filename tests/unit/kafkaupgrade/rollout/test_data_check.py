@@ -21,6 +21,7 @@ from tests.unit.kafkaupgrade.rollout.serving_cluster import (
     ORDERS,
     QUICK,
     check_stopped_at_first,
+    list_items,
     list_own_gaps,
     serve,
     virtually,
@@ -217,3 +218,15 @@ async def test_a_partition_without_a_leader_is_not_taken_for_one_that_has_moved(
         serve_offsets(cluster, before=100, after=0)
 
         check_stopped_at_first(cluster, await cluster.apply(accept=[OUTAGE], **QUICK), f"data-loss={FIRST}")
+
+
+@virtually
+async def test_records_that_are_missing_from_unchanged_directories_may_be_in_a_stray_directory(tmp_path):
+    async with serve(tmp_path, SINGLE) as cluster:
+        serve_offsets(cluster, before=50, after=0)
+
+        advice = (await cluster.apply(accept=[OUTAGE], **QUICK)).fields["goOn"]
+        ending = await cluster.apply(accept=[OUTAGE, f"data-loss={FIRST}"], **QUICK)
+
+    assert ("\nsingle-0.*-stray\n" in advice, "volume" in advice) == (True, False)
+    assert list_items(ending, "Accepted losses") == ["Node 2 has lost records of partition single-0."]

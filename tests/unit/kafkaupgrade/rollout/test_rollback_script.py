@@ -3,6 +3,7 @@
 import json
 import os
 import subprocess
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -18,6 +19,7 @@ case "$*" in *--release-version*) exit "${HAS_OLD_RELEASE:-1}" ;; esac
 node=$(echo "$*" | sed -n 's/.*--node-id \\([0-9]*\\).*/\\1/p')
 line="$1 ${node:-all}"
 echo "$line" >>log
+case "$*" in *"--keep-records --state-file "*) [ "$line" != "${DAMAGING:-}" ] || exit 1 ;; esac
 [ "$line" != "${FAILING:-}" ]
 """
 COMMAND = """#!/bin/sh
@@ -153,6 +155,36 @@ def test_edited_configs_must_be_restored_first(cluster, roll_back, variables, ex
     cluster.facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})
 
     assert roll_back("3.9.1", accept=["edit=log.segment.bytes"], **variables)[1] == expected
+
+
+@pytest.fixture
+def roll_back_brokers(cluster, roll_back):
+    cluster.facts = build_cluster("4.1", brokers=(1, 2, 3))
+    return partial(roll_back, "4.1.1")
+
+
+def test_stop_that_would_delete_records_ends_the_script_with_its_override(cluster, roll_back_brokers):
+    result, first_steps = roll_back_brokers(DAMAGING="ok-to-stop 3")
+    assert (result.returncode, first_steps, cluster.state_file.exists()) == (1, STEPS[:4], True)
+    assert "ACCEPT_DATA_LOSS=yes" in result.stderr
+
+    result, steps = roll_back_brokers(DAMAGING="ok-to-stop 3", SKIP="1", ACCEPT_DATA_LOSS="yes")
+    assert (result.returncode, steps[4:]) == (0, [*STEPS[3:], "health all"])
+    assert "Not verified: that no replica has lost records." in result.stdout
+
+
+def test_loss_keeps_no_node_down(roll_back_brokers):
+    _, steps = roll_back_brokers(DAMAGING="ok-to-stop 1", DOWN="2,3")
+
+    assert steps == ["restart 3", "restart 2", "ok-to-stop 1"]
+
+
+def test_state_file_stays_while_a_loss_remains_after_the_last_node(cluster, roll_back_brokers):
+    result, _ = roll_back_brokers(DAMAGING="health all")
+    assert (result.returncode, cluster.state_file.exists()) == (1, True)
+
+    assert roll_back_brokers(SKIP="1,3,2")[0].returncode == 0
+    assert not list(Path().glob("state.json*"))
 
 
 def test_a_rolling_restart_needs_no_version_but_a_command_that_undoes_its_change(cluster):
