@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from functools import partial
 
+import pytest
 from confluent_kafka.admin import AlterConfigOpType, ConfigEntry, ConfigResource
 
 from kafkaupgrade.inspection.list_offsets import LATEST
@@ -115,14 +116,16 @@ def check_raised_retention(cluster):
     for future in admin.incremental_alter_configs(resources).values():
         future.result()
 
+    for options in (["--dry-run"], []):
+        with ApplyProcess(cluster, add_connection(cluster, ["--restart-all", *options])) as run:
+            *_, ending = run.iter_events(lambda planned: pytest.fail(f"COMMAND has run: {planned}"))
+        assert (ending["exitCode"], ending["accept"]) == (1, ["older-loss=3"]), ending
+        assert "older than the rollout" in " ".join([ending["message"], *ending["seen"]])
+        assert "retention that was raised" in ending["goOn"]
+        assert not re.search("Act now|If COMMAND", ending["goOn"])
+        assert re.findall(rf"(\S+)-0 \(0 to {RECORD_COUNT - 1}\)", ending["goOn"]) == ["orders1", "orders2"]
+
     with under_load(cluster, final_roll=False) as executor:
-        for options in (["--dry-run"], []):
-            ending = executor.apply("--restart-all", *options)
-            assert (ending["accept"], executor.list_touched_ids()) == (["older-loss=3"], []), ending
-            assert "older than the rollout" in ending["message"]
-            assert "retention that was raised" in ending["goOn"]
-            assert not re.search("Act now|If COMMAND", ending["goOn"])
-            assert re.findall(rf"(\S+)-0 \(0 to {RECORD_COUNT - 1}\)", ending["goOn"]) == ["orders1", "orders2"]
         ending = executor.apply("--restart-all", "--accept", "older-loss=3")
     assert ending["event"] == "completed", ending
     assert {loss["topic"] for loss in ending["acceptedLosses"]} == {"orders1", "orders2"}
