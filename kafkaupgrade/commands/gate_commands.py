@@ -101,7 +101,7 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_record_options(parser: argparse.ArgumentParser, summary: str) -> None:
     parser.add_argument(
-        KEEP_RECORDS, action="store_true", help=f"{summary}; as a leader, it makes the other replicas delete them too"
+        KEEP_RECORDS, action="store_true", help=f"{summary}; once that broker leads, all replicas delete those records"
     )
     parser.add_argument(
         STATE_FILE,

@@ -18,7 +18,7 @@ from kafkaproto.client import ClientError
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.findings import Finding, Rule, Severity
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.gate_terms import STATE_FILE
+from kafkaupgrade.facts.gate_terms import KEEP_RECORDS, STATE_FILE
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
@@ -35,7 +35,7 @@ from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
 from kafkaupgrade.rollout.verification.concurrency import run_for_each
 from kafkaupgrade.rollout.verification.config_comparison import record_settings
-from kafkaupgrade.rollout.verification.first_offsets import FirstOffsets, Trim
+from kafkaupgrade.rollout.verification.first_offsets import Comparison, FirstOffsets, Trim
 from kafkaupgrade.rollout.verification.known_losses import identify_replica, is_accepted, list_lost_starts
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
 from kafkaupgrade.rollout.verification.rejected_retentions import RejectedRetention, list_rejected_retentions
@@ -46,7 +46,11 @@ _RULE = "records_are_kept"
 _REASON = "Once a broker that lacks old records leads, the other replicas delete those records too."
 _SOURCE = "measured on 3.9.1 to 4.4.0"
 _FIRST_OFFSETS = "the first offsets"
-_REPAIR = Advice.of("repair the replicas first: see docs/reference/verification.md#repair-the-replica")
+_REPAIR = Advice.of(
+    "repair the replicas at once, since Kafka itself can elect that broker: see "
+    "docs/reference/verification.md#repair-the-replica"
+)
+_RESCUE = Advice.of(f"copy those segments first, and then go on without {KEEP_RECORDS}")
 
 
 def read_known_state(path: str | None) -> State:
@@ -132,7 +136,7 @@ class _RecordComparison:
 
         async def judge(node_id: int) -> list[Finding]:
             async with limiter:
-                of_offsets = await self._compare_offsets(node_id, compared_by_id[node_id])
+                of_offsets = await self._compare_offsets(node_id, compared_by_id[node_id], states)
                 retention = self._retentions.get(node_id)
                 is_at_stake = any(map(self._could_change_leader, replicas_by_id[node_id]))
                 of_configs = await self._compare_retention(node_id, retention) if retention and is_at_stake else []
@@ -172,28 +176,28 @@ class _RecordComparison:
         ahead_keys = {state.key for state in ahead}
         return [state for state in replicas if state.key in ahead_keys or self._has_known_loss(node_id, state)]
 
-    async def _compare_offsets(self, node_id: int, states: Sequence[PartitionState]) -> list[Finding]:
+    async def _compare(self, node_id: int, states: Sequence[PartitionState]) -> tuple[Comparison, list[Trim]]:
+        """Return the comparison of a broker's replicas, and its losses that are not accepted."""
         known = list_lost_starts(self._losses, node_id, states)
         comparison = await FirstOffsets(self._access, self._facts, node_id, known).compare(states)
-        trims = [trim for trim in comparison.losses.values() if not is_accepted(self._losses, node_id, trim)]
-        gaps = {
-            _report_gap(_FIRST_OFFSETS, unknown, [node_id], knows_loss=key in known): None
-            for key, unknown in (comparison.unread | comparison.doubts).items()
-        }
-        return [*self._report_losses(node_id, trims), *gaps]
+        return comparison, [trim for trim in comparison.losses.values() if not is_accepted(self._losses, node_id, trim)]
 
-    def _report_losses(self, node_id: int, trims: Sequence[Trim]) -> Iterator[Finding]:
-        unspread = [trim.state.key for trim in trims if not trim.is_adopted and self._could_change_leader(trim.state)]
-        if unspread:
+    async def _compare_offsets(
+        self, node_id: int, states: Sequence[PartitionState], all_states: Sequence[PartitionState]
+    ) -> list[Finding]:
+        comparison, trims = await self._compare(node_id, states)
+        findings = []
+        if unspread := {
+            trim.state.key for trim in trims if not trim.is_adopted and self._could_change_leader(trim.state)
+        }:
+            # One restart must repair all losses of the broker, and not only those that this stop would spread.
+            _, all_trims = await self._compare(node_id, [state for state in all_states if node_id in state.replicas])
+            unspread |= {trim.state.key for trim in all_trims if not trim.is_adopted}
             text = f"{_describe_lack(node_id, unspread)} {self._describe_election(node_id)}"
-            yield Finding(Severity.HAZARD, text, _REPAIR, node_ids=(node_id,), is_lasting=True)
-        if adopted := [trim.state.key for trim in trims if trim.is_adopted]:
-            text = (
-                f"{_describe_lack(node_id, adopted)} The other replicas have adopted its first offset, and delete "
-                "their earlier segments at their next start or retention check."
-            )
-            advice = Advice.of("copy those segments first")
-            yield Finding(Severity.HAZARD, text, advice, node_ids=(node_id,), is_lasting=True)
+            findings.append(Finding(Severity.HAZARD, text, _REPAIR, node_ids=(node_id,), is_lasting=True))
+        findings += _report_adopted_losses(node_id, [trim for trim in trims if trim.is_adopted])
+        known_keys = {state.key for state in states if self._has_known_loss(node_id, state)}
+        return [*findings, *_report_gaps(node_id, comparison, known_keys)]
 
     def _describe_election(self, node_id: int) -> str:
         if self._judges_all:
@@ -221,7 +225,42 @@ class _RecordComparison:
 
 
 def _describe_lack(node_id: int, keys: Collection[PartitionKey]) -> str:
-    return f"Broker {node_id} lacks the oldest records of {format_names('partition', sorted(keys))}."
+    """Return a sentence with all these partitions, since the operator must act on each."""
+    return f"Broker {node_id} lacks the oldest records of {format_names('partition', sorted(keys), limit=len(keys))}."
+
+
+def _report_adopted_losses(node_id: int, trims: Sequence[Trim]) -> Iterator[Finding]:
+    """Yield the findings for the known losses that the leaders have too.
+
+    A gate stores nothing, so it cannot know that a replica was repaired before its leader deleted the same records on
+    purpose. But only a loss that has spread is likely to end at the very offset that a run has found.
+    """
+    spread = {trim.state.key for trim in trims if trim.before and trim.before.get("lost_until") == trim.first_offset}
+    if spread:
+        text = (
+            f"{_describe_lack(node_id, spread)} The other replicas have adopted its first offset, and delete their "
+            "earlier segments at their next start or retention check. Nothing is lost if the cause is DeleteRecords, "
+            "or retention since a repair, which look the same."
+        )
+        yield Finding(Severity.HAZARD, text, _RESCUE, node_ids=(node_id,), is_lasting=True)
+    if passed := {trim.state.key for trim in trims} - spread:
+        text = (
+            f"{_describe_lack(node_id, passed)} The leaders now begin beyond the loss that a run has found. The usual "
+            "cause is retention or DeleteRecords, but a further loss that has spread looks the same."
+        )
+        yield Finding(Severity.WARNING, text, node_ids=(node_id,))
+
+
+def _report_gaps(node_id: int, comparison: Comparison, known_keys: Collection[PartitionKey]) -> Iterator[Finding]:
+    """Yield a finding for each reason why replicas were not judged. ``known_keys`` have a loss in the state file."""
+    for unknown, knows_loss in {(unknown, key in known_keys): None for key, unknown in comparison.unread.items()}:
+        yield _report_gap(_FIRST_OFFSETS, unknown, [node_id], knows_loss=knows_loss)
+    doubts: dict[tuple[Unknown, bool], list[PartitionKey]] = {}
+    for key, unknown in comparison.doubts.items():
+        doubts.setdefault((unknown, key in known_keys), []).append(key)
+    for (unknown, knows_loss), keys in doubts.items():
+        subject = f"whether broker {node_id} has lost the oldest records of {format_names('partition', sorted(keys))}"
+        yield _report_gap(subject, unknown, [node_id], knows_loss=knows_loss)
 
 
 def _report_gap(subject: str, unknown: Unknown, node_ids: Sequence[int], *, knows_loss: bool = False) -> Finding:

@@ -9,7 +9,7 @@ from kafkaupgrade.rollout.state.losses import Replica
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.rejected_retentions import list_rejected_retentions
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_names
+from kafkaupgrade.text.wording import format_all_nodes, format_names
 
 
 def list_accepted_losses(state: State) -> list[dict[str, object]]:
@@ -25,8 +25,8 @@ def describe_accepted_losses(state: State) -> list[Item]:
     for node_id in sorted({replica.node_id for replica in accepted}):
         replicas = [replica for replica in accepted if replica.node_id == node_id]
         if trimmed := [replica for replica in replicas if accepted[replica]]:
-            text = f"Node {node_id} lacks the oldest records of {_format_partitions(trimmed)}."
-            items.append(Item(f"{text} The other replicas delete those records once that broker leads."))
+            text = f"Node {node_id} has lost the oldest records of {_format_partitions(trimmed)}."
+            items.append(Item(f"{text} Without a repair, the other replicas delete them too once that broker leads."))
         if truncated := [replica for replica in replicas if not accepted[replica]]:
             items.append(Item(f"Node {node_id} has lost records of {_format_partitions(truncated)}."))
     return items
@@ -47,4 +47,4 @@ def warn_of_election(state: State) -> list[Item]:
     if not (node_ids := list_damaged_ids(state)):
         return []
     nodes = format_all_nodes(node_ids)
-    return [Item(f"{capitalize(nodes)} must be repaired first: a stop that elects such a broker deletes records.")]
+    return [Item(f"Repair {nodes} before you stop any other broker. That stop could otherwise delete records.")]

@@ -287,7 +287,11 @@ def _describe_imbalance(imbalance: Imbalance | Unknown | None, state: State) -> 
         items.append(Item(text, [imbalance.command]))
     if imbalance.withheld:
         partitions = format_names("partition", imbalance.withheld)
-        items.append(Item(f"Elect no leader for {partitions}: that could delete old records on all replicas."))
+        text = (
+            f"Keep the present leader of {partitions}. The preferred replica lacks old records, or may, and its "
+            "election would delete those records on all replicas."
+        )
+        items.append(Item(text))
     return items
 
 

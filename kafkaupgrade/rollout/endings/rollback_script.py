@@ -54,15 +54,22 @@ is_listed() {{ case ",$1," in *",$2,"*) return 0 ;; *) return 1 ;; esac; }}
 _RECORD_GUARD = f"""\
 keep_records() {{
     if [ "${{ACCEPT_DATA_LOSS:-}}" = yes ]; then
-        echo "Not verified: that no replica has lost records."
+        echo "Not verified: the first offsets. With ACCEPT_DATA_LOSS=yes, all replicas may lose records."
         "$@"
         return
     fi
-    set -- "$@" {KEEP_RECORDS}
-    [ ! -e "$state_file" ] || set -- "$@" {STATE_FILE} "$state_file"
-    "$@" || fail "If the gate has named lost records or a retention, repair that broker first." \\
-        "To go on without the repair, or if the gate cannot read the first offsets, set ACCEPT_DATA_LOSS=yes." \\
-        "All replicas may then delete the records that one of them has lost."
+    status=0
+    if [ -e "$state_file" ]; then
+        "$@" {KEEP_RECORDS} {STATE_FILE} "$state_file" || status=$?
+    else
+        "$@" {KEEP_RECORDS} || status=$?
+    fi
+    # The override helps only if the gate passes without the comparison.
+    if [ "$status" -ne 0 ] && "$@" --wait 0 >/dev/null 2>&1; then
+        echo "To go on without comparing the first offsets, set ACCEPT_DATA_LOSS=yes." \\
+            "All replicas may then delete the records that one of them has lost." >&2
+    fi
+    return "$status"
 }}
 """
 

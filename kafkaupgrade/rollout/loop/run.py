@@ -58,7 +58,8 @@ class Run:
         context.on_facts = self._restarts.watch.follow
         self._may_have_changed_cluster = False
         self._unfinished_goals: list[str] = []
-        self._has_compared_followers = False
+        self._has_compared_before_restarts = False
+        self._has_compared_after_restarts = False
 
     async def execute(self) -> Event:
         """Carry out the plan as far as this run may, and report and return the last event."""
@@ -272,20 +273,26 @@ class Run:
         return None
 
     async def _check_losses(self, observation: Observation) -> None:
-        """Compare all followers before the run's first stop of a node, and the known losses before any other action."""
+        """Compare all followers before and after the restarts of brokers, and the known losses before each step."""
         context = self._context
-        situation = observation.plan.situation
+        facts = observation.plan.situation.facts
         restarts = [action.restart for action in observation.actions if action.restart is not None]
-        # A node that is down must be started in any case.
-        awaits_start = any(restart.ok_to_stop is None for restart in restarts) and not context.options.dry_run
-        restarts_broker = any(restart.node_id in situation.facts.brokers for restart in restarts)
-        if restarts_broker and not awaits_start and not self._has_compared_followers:
+        if any(restart.node_id in facts.brokers for restart in restarts):
+            # A node that is down must be started in any case.
+            awaits_start = any(restart.ok_to_stop is None for restart in restarts) and not context.options.dry_run
+            compares_all = not awaits_start and not self._has_compared_before_restarts
+            self._has_compared_before_restarts |= compares_all
+        else:
+            has_changed_broker = any(node.node_id in facts.brokers for node in context.state.changes)
+            compares_all = has_changed_broker and not restarts and not self._has_compared_after_restarts
+            self._has_compared_after_restarts |= compares_all
+
+        if compares_all:
             with context.clock.wait("Comparing the first offsets of all replicas."):
-                await check_all_followers(context, situation.facts)
-            self._has_compared_followers = True
+                await check_all_followers(context, facts)
         elif not observation.actions or observation.actions[0].restart is None:
             # A stop has this check of its own.
-            await check_known_losses(context, situation.facts)
+            await check_known_losses(context, facts)
 
     def _stop_for_manual_work(self, action: Action) -> Event | None:
         context = self._context

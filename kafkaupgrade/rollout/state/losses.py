@@ -42,7 +42,7 @@ class Losses:
     accepted: Mapping[Replica, int] = field(default_factory=dict)
     """The first offset up to which a replica may lack records. It is 0 if only the end of the log was lost."""
     settled_ids: frozenset[int] = frozenset()
-    """The brokers whose older losses are accepted. Any further loss of such a broker has arisen later."""
+    """The brokers whose older losses are all known. Any further loss of such a broker has arisen later."""
 
     def select_open(self, node_id: int) -> dict[Replica, OpenLoss]:
         """Return the open losses of one broker."""

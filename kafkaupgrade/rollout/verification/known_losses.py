@@ -1,7 +1,7 @@
 """Stores the result of each comparison of first offsets, and applies the operator's acceptances to it.
 
 An *older loss* was measured before the broker's restart, so COMMAND has not caused it. ``--accept older-loss`` covers
-only those, and only once in a rollout, since the same option would otherwise accept each loss that arises later.
+only the older losses that a rollout has found first on that broker, since the operator has seen no others.
 """
 
 from __future__ import annotations
@@ -60,11 +60,15 @@ def accept_end_losses(context: RunContext, node_id: int, states: Iterable[Partit
 
 
 def settle_older_losses(context: RunContext) -> None:
-    """End the effect of ``--accept older-loss``, once all brokers have been compared."""
+    """Fix what ``--accept older-loss`` covers on each broker for which it was given or is about to be printed.
+
+    All brokers must have been compared.
+    """
     losses = context.state.losses
-    node_ids = context.acceptances.list_nodes(OLDER_LOSS)
-    context.journal.record_losses(replace(losses, settled_ids=losses.settled_ids | node_ids))
-    for node_id in node_ids:
+    accepted_ids = context.acceptances.list_nodes(OLDER_LOSS)
+    reported_ids = {replica.node_id for replica, loss in losses.open.items() if loss.is_older}
+    context.journal.record_losses(replace(losses, settled_ids=losses.settled_ids | accepted_ids | reported_ids))
+    for node_id in accepted_ids - reported_ids:
         context.spend_acceptances([OLDER_LOSS], node_id)
 
 
@@ -119,9 +123,9 @@ class BrokerLosses:
 
 def _describe_loss(trim: Trim, known: OpenLoss | None, *, is_older: bool) -> OpenLoss:
     """Return the stored form of a loss. ``known`` is what an earlier comparison has found on the same replica."""
-    has_grown = known is not None and trim.first_offset > known.first_offset
-    if known is not None and not has_grown:
-        is_older = known.is_older
+    if known is not None:
+        has_grown = trim.first_offset > known.first_offset
+        is_older = known.is_older and not has_grown
     found_at_ms = known.found_at_ms if known is not None and trim.is_adopted else int(time.time() * 1000)
     # After an election, the epoch from before it must stay.
     leader_epoch = trim.state.leader_epoch if trim.before is None else trim.before["leader_epoch"]

@@ -232,7 +232,7 @@ class LeadershipCheck(Check[LeadershipRecord]):
     def _warn_of_lost_followers(self, seen: str, repair: Item) -> None:
         """Report the remedy at once, since the partition may reject writes while the run waits."""
         remaining_s = self._deadline - trio.current_time()
-        message = f"Warning: {seen} They get {remaining_s:.0f} s to return."
+        message = f"Warning: node {self._node_id} may be unable to lead. {seen} They get {remaining_s:.0f} s to return."
         fields = {"remedy": "\n".join([repair.text, *repair.commands])}
         self._context.publish(Event(EventKind.NOTICE, message, self._node_id, fields, [Section("Remedy", [repair])]))
 

@@ -46,7 +46,7 @@ def describe_repair(context: RunContext, node_id: int, partitions: Iterable[Part
         f"If the IP address of node {node_id} has changed, its followers may have cached the old one from DNS. Then "
         "wait until that entry expires, since a restart can bring yet another address. Otherwise check the "
         "certificate, the address and the firewall of its inter-broker listener. Only if that repair needs a "
-        f"restart, pass this gate and stop node {node_id}. Until it is back, those partitions of "
+        f"restart, pass this gate and stop node {node_id}. Until it is back, the partitions that it leads in "
         f"{format_names('topic', topics)} may be offline.",
         [format_repair_gate(context, node_id, format_option("--accept-outage", ",".join(topics)))],
     )

@@ -47,6 +47,7 @@ def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, lo
         headline = f"Node {node_id} has lost its oldest records, and Kafka itself can elect it within minutes."
         advice = f"Act now: once Kafka elects node {node_id}, the other replicas delete those records too."
     if repairable:
+        steps += ["To repair the replicas, take the next steps."] if is_older else []
         steps += _list_repair_steps(context, facts, node_id, repairable)
 
     changed_ids = {node.node_id for node in context.state.changes}
@@ -55,6 +56,8 @@ def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, lo
         headline += f" This loss {age}."
     elif node_id in changed_ids:
         steps.append(_COMMAND_AS_CAUSE)
+        if node_id not in context.state.begun_ids:
+            steps.append("A retention that was raised since the node's restart can have the same effect.")
     return StepError(
         headline,
         map(_describe_loss, losses),
@@ -71,7 +74,7 @@ def _describe_loss(loss: Trim) -> str:
     earlier = "it began" if loss.is_adopted else f"that of broker {loss.state.leader} begins"
     return (
         f"Its replica of {loss.state.key} begins at offset {loss.first_offset}, but {earlier} at "
-        f"{loss.earlier_offset}. Its present retention would keep those records."
+        f"{loss.earlier_offset}. The present retention would keep those records."
     )
 
 

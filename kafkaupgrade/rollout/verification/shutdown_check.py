@@ -68,7 +68,8 @@ class ShutdownCheck(Check[ShutdownRecord]):
         if shutdown is Shutdown.CRASH:
             warning = (
                 f"Warning: node {self._node_id} had no controlled shutdown, so its partitions had no working leader "
-                "until its session expired. If COMMAND has killed the broker, raise the grace period, such as "
-                "TimeoutStopSec in systemd or terminationGracePeriodSeconds in Kubernetes."
+                "until its session expired. If COMMAND has killed the broker, let SIGTERM reach its JVM first, and "
+                "raise the grace period, such as TimeoutStopSec in systemd or terminationGracePeriodSeconds in "
+                "Kubernetes."
             )
             self._context.emit(EventKind.NOTICE, warning, self._node_id)

@@ -1,6 +1,6 @@
 """Compares the first offsets of followers before a stop can elect them.
 
-A run compares all followers before its first change, and those of each broker again before it stops that broker.
+A run compares all followers before its first stop and after the last restart, and those of each broker before its stop.
 A known loss is judged again before each stop, step, hold and completion, until it is repaired or accepted.
 """
 
@@ -39,7 +39,11 @@ async def check_all_followers(context: RunContext, facts: ClusterFacts) -> None:
         await check_known_losses(context, facts)
         return
     survey = await survey_followers(context.access, facts, states)
-    gaps = await _check_brokers(context, facts, survey.ahead)
+    try:
+        gaps = await _check_brokers(context, facts, survey.ahead)
+    except StepError:
+        settle_older_losses(context)
+        raise
     settle_older_losses(context)
     _report_gaps_of_dry_run(context, [*(unknown.reason for unknown in survey.unread.values()), *gaps])
 

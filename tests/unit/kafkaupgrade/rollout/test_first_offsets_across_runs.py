@@ -81,7 +81,7 @@ async def test_no_election_is_offered_if_each_misplaced_partition_has_a_loss(tmp
         ending = await cluster.apply(accept=[LOSS], **QUICK)
 
     assert (ending.fields["misplacedLeaders"], ending.fields["electLeaders"]) == (1, None)
-    assert list_items(ending, "Leaders")[0].startswith("Elect no leader for partition orders-0")
+    assert list_items(ending, "Leaders")[0].startswith("Keep the present leader of partition orders-0.")
 
 
 def fail_once(cluster, *, after_restart):

@@ -33,7 +33,7 @@ async def test_urgent_step_precedes_the_rollback_which_has_a_caution(tmp_path):
 
     assert list_titles(ending)[-3:] == ["To go on", "To go back", "Cause"]
     assert list_items(ending, "To go on")[0].startswith("Act now")
-    assert list_items(ending, "To go back")[0].startswith("Node 2 must be repaired first")
+    assert list_items(ending, "To go back")[0].startswith("Repair node 2 before you stop any other broker.")
 
 
 @virtually
@@ -44,16 +44,30 @@ async def test_election_leaves_out_the_partition_whose_loss_was_accepted(tmp_pat
         ending = await cluster.apply(accept=[f"data-loss={LAST}"], **QUICK)
 
     assert read_elected_partitions(ending) == [{"topic": "orders", "partition": 1}]
-    assert list_items(ending, "Accepted losses")[0].startswith("Node 1 lacks the oldest records of partition orders-0.")
+    assert list_items(ending, "Accepted losses")[0].startswith(
+        "Node 1 has lost the oldest records of partition orders-0."
+    )
     assert not any("accepted" in gap for gap in list_items(ending, "Not verified"))
 
 
 @virtually
-async def test_election_leaves_out_a_loss_that_no_check_of_the_run_has_seen(tmp_path):
+async def test_loss_that_arises_during_the_hold_stops_the_finalization(tmp_path):
     async with serve_logs(tmp_path, TWO_LED) as (cluster, logs):
-        cluster.on_event = lambda event: (
-            (event.kind, event.node_id) == ("restarted", LAST) and logs.trim(LAST, LOST, indexes=[1])
-        )
+        upgrade = {"goal": Goal(release_version="4.4"), **QUICK}
+        await cluster.apply(**upgrade)
+        logs.trim(LAST, LOST, indexes=[1])
+
+        ending = await cluster.apply(finalize=True, **upgrade)
+
+    assert (ending.kind, ending.fields["accept"], ending.fields["electLeaders"]) == ("failed", ["data-loss=1"], None)
+    assert "A retention that was raised" in ending.fields["goOn"]
+
+
+@virtually
+async def test_election_leaves_out_a_replica_that_is_ahead_for_an_unknown_reason(tmp_path):
+    configs = {"cleanup.policy": "compact,delete", "retention.bytes": "1000000"}
+    async with serve_logs(tmp_path, TWO_LED, configs=configs) as (cluster, logs):
+        cluster.on_start = lambda node_id: node_id == LAST and logs.trim(LAST, LOST, indexes=[1])
 
         ending = await cluster.apply(**QUICK)
 

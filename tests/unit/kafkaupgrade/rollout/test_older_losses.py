@@ -62,6 +62,19 @@ async def test_acceptance_of_an_older_loss_covers_no_later_one(tmp_path, indexes
     assert "older" not in ending.message
 
 
+@pytest.mark.parametrize("indexes", [[0], [2]], ids=["same partition", "other partition"])
+@virtually
+async def test_printed_acceptance_covers_no_loss_that_arises_before_its_use(tmp_path, indexes):
+    async with serve_logs(tmp_path, FOLLOWED) as (cluster, logs):
+        logs.trim(3, 100, indexes=[0])
+        accept = (await cluster.apply()).fields["accept"]
+        logs.trim(3, LOST, indexes=indexes)
+
+        ending = await cluster.apply(accept=accept, **QUICK)
+
+    assert (accept, ending.fields["accept"], cluster.restarted_ids) == ([OLDER], ["data-loss=3"], [])
+
+
 @virtually
 async def test_loss_in_a_restart_is_not_older(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):

@@ -94,6 +94,40 @@ async def test_loss_that_has_spread_blocks_the_stops_that_would_delete_the_last_
 
 
 @virtually
+async def test_repaired_broker_that_leads_and_deletes_later_records_blocks_no_stop(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        trim_at_start(cluster, logs)
+        await cluster.apply()
+        logs.trim(FIRST, 0)
+        await elect(cluster, FIRST)
+        logs.delete_records(LOST + 10)
+
+        assert await list_outcomes(cluster) == ["passed"] * 4
+        assert "beyond the loss that a run has found" in str((await run_gate(cluster))["warnings"])
+
+
+@virtually
+async def test_blocked_stop_names_each_lost_partition_of_the_broker(tmp_path):
+    async with serve_logs(tmp_path, TopicSpec("orders", ((3, FIRST), *[(1, FIRST)] * 24))) as (cluster, logs):
+        logs.trim(FIRST, LOST)
+
+        (blocker,) = (await run_gate(cluster, LEADER))["blockers"]
+
+    assert blocker.count("orders-") == 25
+
+
+@virtually
+async def test_replica_that_is_ahead_for_an_unknown_reason_is_named(tmp_path):
+    configs = {"cleanup.policy": "compact,delete", "retention.bytes": "1000000"}
+    async with serve_logs(tmp_path, LED, configs=configs) as (cluster, logs):
+        logs.trim(3, LOST)
+
+        report = await run_gate(cluster, FIRST)
+
+    assert "whether broker 3 has lost the oldest records of partition orders-0" in str(report["assumptions"])
+
+
+@virtually
 async def test_leader_of_only_other_partitions_can_be_stopped(tmp_path):
     async with serve_logs(tmp_path, TopicSpec("orders", ((3, FIRST), (1, 3)))) as (cluster, logs):
         logs.trim(FIRST, LOST, indexes=[0])
@@ -125,7 +159,7 @@ async def test_broker_with_a_rejected_retention_is_not_elected_until_its_configs
 
         static_configs.list_controller_settings.side_effect = list_settings
         ending = await cluster.apply(**QUICK)
-        assert ending.fields["goBack"].startswith("Node 2 must be repaired first"), ending
+        assert ending.fields["goBack"].startswith("Repair node 2 before you stop any other broker."), ending
         assert await list_outcomes(cluster) == ["passed", "passed", "blocked", "blocked"]
 
         is_shortened = False

@@ -18,9 +18,9 @@ GATE = """#!/bin/sh
 case "$*" in *--release-version*) exit "${HAS_OLD_RELEASE:-1}" ;; esac
 node=$(echo "$*" | sed -n 's/.*--node-id \\([0-9]*\\).*/\\1/p')
 line="$1 ${node:-all}"
-echo "$line" >>log
+case "$*" in *" --wait 0") ;; *) echo "$line" >>log ;; esac
 case "$*" in *"--keep-records --state-file "*) [ "$line" != "${DAMAGING:-}" ] || exit 1 ;; esac
-[ "$line" != "${FAILING:-}" ]
+[ "$line" != "${FAILING:-}" ] || exit "${GATE_STATUS:-1}"
 """
 COMMAND = """#!/bin/sh
 echo "restart $1" >>log
@@ -170,7 +170,13 @@ def test_stop_that_would_delete_records_ends_the_script_with_its_override(cluste
 
     result, steps = roll_back_brokers(DAMAGING="ok-to-stop 3", SKIP="1", ACCEPT_DATA_LOSS="yes")
     assert (result.returncode, steps[4:]) == (0, [*STEPS[3:], "health all"])
-    assert "Not verified: that no replica has lost records." in result.stdout
+    assert "Not verified: the first offsets." in result.stdout
+
+
+def test_gate_that_fails_for_another_reason_keeps_its_exit_code_and_gets_no_override(roll_back_brokers):
+    result, _ = roll_back_brokers(FAILING="ok-to-stop 3", GATE_STATUS="3")
+
+    assert (result.returncode, "ACCEPT_DATA_LOSS" in result.stderr) == (3, False)
 
 
 def test_loss_keeps_no_node_down(roll_back_brokers):
