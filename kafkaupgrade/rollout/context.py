@@ -52,6 +52,8 @@ class RunContext:
     """The permits that this run has used. It stops instead of repeating an action that had no effect."""
     largest_batches: Mapping[str | None, int] = field(default_factory=dict)
     """As in `Goal`. Each run begins with one broker again, since COMMAND or the release may have changed."""
+    final_offset_gaps: Mapping[int, Sequence[str]] = field(default_factory=dict)
+    """By broker, why the comparison of first offsets after the last restart could not judge some replicas."""
     awaited: str | None = None
     """What an interruption would cut short, if that is worth saying."""
     on_facts: FactsListener | None = None

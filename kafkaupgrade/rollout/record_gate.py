@@ -195,7 +195,8 @@ class _RecordComparison:
             unspread |= {trim.state.key for trim in all_trims if not trim.is_adopted}
             text = f"{_describe_lack(node_id, unspread)} {self._describe_election(node_id)}"
             findings.append(Finding(Severity.HAZARD, text, _REPAIR, node_ids=(node_id,), is_lasting=True))
-        findings += _report_adopted_losses(node_id, [trim for trim in trims if trim.is_adopted])
+        if spread := {trim.state.key for trim in trims if trim.is_adopted}:
+            findings.append(_report_adopted_loss(node_id, spread))
         known_keys = {state.key for state in states if self._has_known_loss(node_id, state)}
         return [*findings, *_report_gaps(node_id, comparison, known_keys)]
 
@@ -229,26 +230,18 @@ def _describe_lack(node_id: int, keys: Collection[PartitionKey]) -> str:
     return f"Broker {node_id} lacks the oldest records of {format_names('partition', sorted(keys), limit=len(keys))}."
 
 
-def _report_adopted_losses(node_id: int, trims: Sequence[Trim]) -> Iterator[Finding]:
-    """Yield the findings for the known losses that the leaders have too.
+def _report_adopted_loss(node_id: int, keys: Collection[PartitionKey]) -> Finding:
+    """Build the finding for the known losses that the leaders have too.
 
     A gate stores nothing, so it cannot know that a replica was repaired before its leader deleted the same records on
-    purpose. But only a loss that has spread is likely to end at the very offset that a run has found.
+    purpose. It blocks in both cases, since the other replicas may have the last copies.
     """
-    spread = {trim.state.key for trim in trims if trim.before and trim.before.get("lost_until") == trim.first_offset}
-    if spread:
-        text = (
-            f"{_describe_lack(node_id, spread)} The other replicas have adopted its first offset, and delete their "
-            "earlier segments at their next start or retention check. Nothing is lost if the cause is DeleteRecords, "
-            "or retention since a repair, which look the same."
-        )
-        yield Finding(Severity.HAZARD, text, _RESCUE, node_ids=(node_id,), is_lasting=True)
-    if passed := {trim.state.key for trim in trims} - spread:
-        text = (
-            f"{_describe_lack(node_id, passed)} The leaders now begin beyond the loss that a run has found. The usual "
-            "cause is retention or DeleteRecords, but a further loss that has spread looks the same."
-        )
-        yield Finding(Severity.WARNING, text, node_ids=(node_id,))
+    text = (
+        f"{_describe_lack(node_id, keys)} The other replicas have adopted its first offset, and delete their "
+        "earlier segments at their next start or retention check. Nothing is lost if the cause is DeleteRecords, "
+        "or retention since a repair, which look the same."
+    )
+    return Finding(Severity.HAZARD, text, _RESCUE, node_ids=(node_id,), is_lasting=True)
 
 
 def _report_gaps(node_id: int, comparison: Comparison, known_keys: Collection[PartitionKey]) -> Iterator[Finding]:

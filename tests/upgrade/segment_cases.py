@@ -15,7 +15,7 @@ from kafkaupgrade.inspection.list_offsets import LATEST
 from tests.releases import NEWEST_RELEASE
 
 from .node import MIN_ISR
-from .polling import eventually
+from .polling import TIMEOUT_S, eventually
 from .segments import (
     NODES,
     RECORD_COUNT,
@@ -77,7 +77,12 @@ def check_elected_first(cluster):
         node.wait_until_ready()
         topic = f"orders{node.node_id}"
 
+        producer = confluent_kafka.Producer(cluster.topics.make_client_config())
+
         def is_adopted():
+            # A follower may not learn the first offset of an idle partition, which fetch responses omit.
+            producer.produce(topic, b"")
+            producer.flush(TIMEOUT_S)
             election = "--election-type preferred --all-topic-partitions"
             cluster.shell.run_at_brokers("kafka-leader-election.sh", election)
             return all(read_offsets(other, [topic])[topic] > 0 for other in cluster.nodes.values())

@@ -18,7 +18,7 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.command_options import PLACEHOLDER
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState, read_partitions
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.endings.gaps import list_withheld_ids
+from kafkaupgrade.rollout.endings.gaps import list_compared_ids, list_withheld_ids
 from kafkaupgrade.rollout.verification.first_offsets import FirstOffsets
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
 from kafkaupgrade.text import remedies
@@ -77,8 +77,8 @@ async def _find_doubtful_partitions(
         preferring = [state for state in ahead if state.replicas[0] == node_id]
         comparison = await FirstOffsets(context.access, facts, node_id, earlier={}).compare(preferring)
         keys |= {state.key for state in preferring} - comparison.intact.keys()
-    # A run withholds an unreadable replica only if it could read that before the restart.
-    suspect_ids = survey.unread.keys() & set(list_withheld_ids(context.state))
+    # An unreadable replica is withheld only if it was readable earlier, or a missing permission would withhold all.
+    suspect_ids = survey.unread.keys() & {*list_withheld_ids(context.state), *list_compared_ids(context.state)}
     return keys | {state.key for state in states if state.replicas[0] in suspect_ids}
 
 

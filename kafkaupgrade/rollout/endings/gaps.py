@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
+
 from kafkaupgrade.rollout.state.accounts import list_doubts
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.coverage import Limit, find_limit
@@ -22,19 +24,23 @@ _ACCEPTED_FIRST_LOSS = f"{FIRST_OFFSETS}: {ACCEPTED_LOSS}"
 _OPEN_LOSS = "the oldest records: a run has found a loss, and none has seen its repair"
 
 
-def list_gaps(state: State) -> list[str]:
+OffsetGaps = Mapping[int, Sequence[str]]
+"""As in `RunContext.final_offset_gaps`."""
+
+
+def list_gaps(state: State, offset_gaps: OffsetGaps | None = None) -> list[str]:
     """Return one sentence on each thing that was not verified, with its nodes."""
-    sentences = [_format_gap(gap, node_ids) for gap, node_ids in _group_nodes_by_gap(state).items()]
+    sentences = [_format_gap(gap, node_ids) for gap, node_ids in _group_nodes_by_gap(state, offset_gaps).items()]
     if node_ids := _list_restarted_ids(state):
         sentences.append(f"On {format_all_nodes(node_ids)}, records: {NO_RECORDS}")
     return sentences
 
 
-def summarize_gaps(state: State) -> list[Item]:
+def summarize_gaps(state: State, offset_gaps: OffsetGaps | None = None) -> list[Item]:
     """Return `list_gaps` for a reader, without the limits and the accepted losses, which have their own sections."""
     named_ids = {replica.node_id for replica in state.losses.accepted}
     items = []
-    for gap, node_ids in _group_nodes_by_gap(state).items():
+    for gap, node_ids in _group_nodes_by_gap(state, offset_gaps).items():
         is_accepted_loss = gap in (_ACCEPTED_FIRST_LOSS, ACCEPTED_END_LOSS)
         # A state file of version 4 does not name the partitions of an accepted loss.
         listed_ids = [node_id for node_id in node_ids if not (is_accepted_loss and node_id in named_ids)]
@@ -59,6 +65,12 @@ def list_withheld_ids(state: State) -> list[int]:
     return [node_id for node_id, gaps in doubts.items() if any(gap.endswith(f": {WITHHELD}") for gap in gaps)]
 
 
+def list_compared_ids(state: State) -> list[int]:
+    """Return the brokers whose first offsets a run could compare after their restarts."""
+    doubts = list_doubts(state)
+    return [node_id for node_id, gaps in doubts.items() if not any(gap.startswith(FIRST_OFFSETS) for gap in gaps)]
+
+
 def _list_restarted_ids(state: State) -> list[int]:
     return sorted({*state.restarted_ids, *state.begun_ids})
 
@@ -68,8 +80,13 @@ def _format_gap(gap: str, node_ids: list[int]) -> str:
     return f"On {format_all_nodes(node_ids)}, {gap}."
 
 
-def _group_nodes_by_gap(state: State) -> dict[str, list[int]]:
+def _group_nodes_by_gap(state: State, offset_gaps: OffsetGaps | None = None) -> dict[str, list[int]]:
     gaps = [(gap, node_id) for node_id, of_node in list_doubts(state).items() for gap in of_node]
+    # One entry on the first offsets of a broker is enough.
+    listed_ids = {node_id for gap, node_id in gaps if gap.startswith(FIRST_OFFSETS)}
+    for node_id, reasons in (offset_gaps or {}).items():
+        if node_id not in listed_ids:
+            gaps += [(f"{FIRST_OFFSETS}: {reason.rstrip('.')}", node_id) for reason in reasons]
     gaps += [(_ACCEPTED_FIRST_LOSS, replica.node_id) for replica, offset in state.losses.accepted.items() if offset]
     gaps += [(_OPEN_LOSS, replica.node_id) for replica in state.losses.open]
     ids_by_gap: dict[str, set[int]] = {}

@@ -244,7 +244,7 @@ def _build(
     sections = [
         Section("Restarts", list(map(Item, describe_progress(context))) if has_begun else []),
         Section("Accepted losses", describe_accepted_losses(state)),
-        Section("Not verified", summarize_gaps(state) if has_begun else []),
+        Section("Not verified", summarize_gaps(state, context.final_offset_gaps) if has_begun else []),
         Section("Limits of every run", summarize_limits(state) if has_begun else []),
         Section("Leaders", _describe_imbalance(imbalance, state)),
         overrides.as_section(),
@@ -256,7 +256,7 @@ def _build(
         "seen": list(seen),
         "doneNodeIds": state.restarted_ids,
         "pendingNodeIds": state.begun_ids,
-        "notVerified": list_gaps(state),
+        "notVerified": list_gaps(state, context.final_offset_gaps),
         "acceptedLosses": list_accepted_losses(state),
         "misplacedLeaders": imbalance.partition_count if isinstance(imbalance, Imbalance) else None,
         "electLeaders": imbalance.command if isinstance(imbalance, Imbalance) else None,

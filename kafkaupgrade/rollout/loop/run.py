@@ -44,7 +44,7 @@ from kafkaupgrade.rollout.verification.gates import (
 )
 from kafkaupgrade.rollout.verification.node_requests import build_last_request
 from kafkaupgrade.rollout.verification.node_states import inspect_if_reachable
-from kafkaupgrade.rollout.verification.successor_check import check_all_followers, check_known_losses
+from kafkaupgrade.rollout.verification.successor_check import announce_gaps, check_all_followers, check_known_losses
 from kafkaupgrade.rollout.verification.voter_check import warn_of_voter_authentication
 
 
@@ -289,7 +289,12 @@ class Run:
 
         if compares_all:
             with context.clock.wait("Comparing the first offsets of all replicas."):
-                await check_all_followers(context, facts)
+                gaps = await check_all_followers(context, facts)
+            if context.options.dry_run:
+                announce_gaps(context, gaps)
+            elif not restarts:
+                # Before the restarts, a gap needs no entry, since each restart compares its replicas again.
+                context.final_offset_gaps = gaps
         elif not observation.actions or observation.actions[0].restart is None:
             # A stop has this check of its own.
             await check_known_losses(context, facts)

@@ -1,7 +1,7 @@
 """Stores the result of each comparison of first offsets, and applies the operator's acceptances to it.
 
 An *older loss* was measured before the broker's restart, so COMMAND has not caused it. ``--accept older-loss`` covers
-only the older losses that a rollout has found first on that broker, since the operator has seen no others.
+only the losses that existed when a run first compared that broker's replicas, since the operator has seen no others.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def accept_end_losses(context: RunContext, node_id: int, states: Iterable[Partit
 
 
 def settle_older_losses(context: RunContext) -> None:
-    """Fix what ``--accept older-loss`` covers on each broker for which it was given or is about to be printed.
+    """Store that ``--accept older-loss`` covers no further loss, on each broker for which it is given or printed.
 
     All brokers must have been compared.
     """

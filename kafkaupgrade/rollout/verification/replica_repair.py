@@ -43,6 +43,8 @@ def build_loss_report(context: RunContext, facts: ClusterFacts, node_id: int, lo
             "before its leaders had. Accept the loss if you no longer need those records, or else repair the replicas."
         )
         steps.append(_describe_cost_of_election(node_id, losses))
+        if context.options.dry_run:
+            steps.append("A dry run stores nothing, so the acceptance covers whatever the first real run finds.")
     else:
         headline = f"Node {node_id} has lost its oldest records, and Kafka itself can elect it within minutes."
         advice = f"Act now: once Kafka elects node {node_id}, the other replicas delete those records too."

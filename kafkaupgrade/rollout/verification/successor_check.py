@@ -7,6 +7,7 @@ A known loss is judged again before each stop, step, hold and completion, until 
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from itertools import chain
 
 import trio
 
@@ -30,14 +31,16 @@ async def check_known_losses(context: RunContext, facts: ClusterFacts) -> None:
     await _check_brokers(context, facts, {})
 
 
-async def check_all_followers(context: RunContext, facts: ClusterFacts) -> None:
-    """Raise ``StepError`` if any follower lacks records, or a known loss remains. Raises ``ClientError`` too."""
+async def check_all_followers(context: RunContext, facts: ClusterFacts) -> dict[int, list[str]]:
+    """Return why replicas could not be judged, by broker.
+
+    Raises ``StepError`` if any follower lacks records, or a known loss remains. Raises ``ClientError`` too.
+    """
     try:
         states = await read_partitions(context.access, facts)
     except ClientError as error:
-        _report_gaps_of_dry_run(context, [str(error)])
         await check_known_losses(context, facts)
-        return
+        return {node_id: [str(error)] for node_id in facts.brokers}
     survey = await survey_followers(context.access, facts, states)
     try:
         gaps = await _check_brokers(context, facts, survey.ahead)
@@ -45,14 +48,15 @@ async def check_all_followers(context: RunContext, facts: ClusterFacts) -> None:
         settle_older_losses(context)
         raise
     settle_older_losses(context)
-    _report_gaps_of_dry_run(context, [*(unknown.reason for unknown in survey.unread.values()), *gaps])
+    for node_id, unknown in survey.unread.items():
+        gaps.setdefault(node_id, []).append(unknown.reason)
+    return gaps
 
 
-def _report_gaps_of_dry_run(context: RunContext, reasons: Sequence[str]) -> None:
-    """Any other run compares each replica again, and lists the gaps in the account of its node."""
-    if reasons and context.options.dry_run:
-        causes = "; ".join(dict.fromkeys(reason.rstrip(".") for reason in reasons))
-        context.emit(EventKind.NOTICE, f"Not all first offsets were compared: {causes}.")
+def announce_gaps(context: RunContext, gaps: Mapping[int, Sequence[str]]) -> None:
+    """Emit a notice on the replicas that could not be judged, if there are any."""
+    if causes := dict.fromkeys(reason.rstrip(".") for reason in chain.from_iterable(gaps.values())):
+        context.emit(EventKind.NOTICE, f"Not all first offsets were compared: {'; '.join(causes)}.")
 
 
 async def check_successors(node: StoppingNode) -> list[str]:
@@ -62,7 +66,8 @@ async def check_successors(node: StoppingNode) -> list[str]:
         if state.leader == node.node_id:
             for follower_id in set(state.isr) - {node.node_id}:
                 followed_by_id.setdefault(follower_id, []).append(state)
-    return await _check_brokers(node.context, node.facts, followed_by_id, stopping_id=node.node_id)
+    gaps = await _check_brokers(node.context, node.facts, followed_by_id, stopping_id=node.node_id)
+    return list(dict.fromkeys(chain.from_iterable(gaps.values())))
 
 
 async def _check_brokers(
@@ -70,8 +75,8 @@ async def _check_brokers(
     facts: ClusterFacts,
     followed_by_id: Mapping[int, Sequence[PartitionState]],
     stopping_id: int | None = None,
-) -> list[str]:
-    """Judge these replicas and all known losses, and return why some could not be judged."""
+) -> dict[int, list[str]]:
+    """Judge these replicas and all known losses, and return why some could not be judged, by broker."""
     # The verification of a pending node judges its losses, and its repeated restart may be their repair.
     damaged_ids = {replica.node_id for replica in context.state.losses.open}.difference(context.state.begun_ids)
     limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
@@ -85,8 +90,8 @@ async def _check_brokers(
                 failure.seen.insert(0, f"Node {stopping_id} was not stopped, since that could elect node {broker_id}.")
             raise
 
-    gaps_of_brokers = await run_for_each(check, sorted(damaged_ids.union(followed_by_id)))
-    return list(dict.fromkeys(gap for gaps in gaps_of_brokers for gap in gaps))
+    broker_ids = sorted(damaged_ids.union(followed_by_id))
+    return dict(zip(broker_ids, await run_for_each(check, broker_ids), strict=True))
 
 
 async def _check_broker(

@@ -356,7 +356,7 @@ def test_a_voter_that_was_added_and_runs_is_not_offered_as_gone(cluster):
 
 def test_an_open_question_needs_a_new_approval_afterwards(cluster):
     cluster.apply()
-    context = Mock(command_line=None, state=read_state(cluster.state_file))
+    context = Mock(command_line=None, state=read_state(cluster.state_file), final_offset_gaps={})
     context.options.dry_run = True
 
     ending = report_manual_step(context, Step(command="", about="Set a config.", open_question="Choose a value."))

@@ -4,6 +4,7 @@ import json
 import shlex
 from pathlib import Path
 
+from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade import Goal
 from tests.property.upgrades.specs import TopicSpec
 from tests.unit.kafkaupgrade.rollout.serving_cluster import QUICK, list_items, virtually
@@ -61,6 +62,19 @@ async def test_loss_that_arises_during_the_hold_stops_the_finalization(tmp_path)
 
     assert (ending.kind, ending.fields["accept"], ending.fields["electLeaders"]) == ("failed", ["data-loss=1"], None)
     assert "A retention that was raised" in ending.fields["goOn"]
+
+
+@virtually
+async def test_offsets_that_become_unreadable_during_the_hold_are_a_gap_and_get_no_election(tmp_path):
+    async with serve_logs(tmp_path, TWO_LED) as (cluster, logs):
+        upgrade = {"goal": Goal(release_version="4.4"), **QUICK}
+        assert (await cluster.apply(**upgrade)).fields["electLeaders"] is not None
+        logs.find_error = lambda *_: ErrorCode.TOPIC_AUTHORIZATION_FAILED
+
+        ending = await cluster.apply(finalize=True, **upgrade)
+
+    assert (ending.kind, ending.fields["electLeaders"]) == ("completed", None)
+    assert any("first offsets" in gap for gap in list_items(ending, "Not verified"))
 
 
 @virtually

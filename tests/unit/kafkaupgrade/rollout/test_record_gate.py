@@ -94,16 +94,14 @@ async def test_loss_that_has_spread_blocks_the_stops_that_would_delete_the_last_
 
 
 @virtually
-async def test_repaired_broker_that_leads_and_deletes_later_records_blocks_no_stop(tmp_path):
+async def test_loss_that_has_grown_before_it_spread_blocks_those_stops_too(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
         trim_at_start(cluster, logs)
         await cluster.apply()
-        logs.trim(FIRST, 0)
+        logs.trim(FIRST, LOST + 10)
         await elect(cluster, FIRST)
-        logs.delete_records(LOST + 10)
 
-        assert await list_outcomes(cluster) == ["passed"] * 4
-        assert "beyond the loss that a run has found" in str((await run_gate(cluster))["warnings"])
+        assert await list_outcomes(cluster) == ["blocked", "passed", "blocked", "blocked"]
 
 
 @virtually
