@@ -235,7 +235,8 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         choices=RECORD_PARTS,
         default=SETTING_DEFAULTS["compare"],
         help="the part of each output record to compare, where record is key and value; last compares only each "
-        "key's last value, as an aggregation needs; headers, timestamps and partitions are not compared; "
+        "key's last value, as an aggregation needs; id only requires each input's id as often as without faults, "
+        "for outputs with times, serial numbers or footers; headers, timestamps and partitions are not compared; "
         "default: %(default)s",
     )
     group.add_argument(

@@ -11,7 +11,7 @@ from mockcontroller.failure_points.delivery.faults.situations.instances import S
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import InParts
 from mockcontroller.failure_points.delivery.faults.table import find_class
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
 from mockcontroller.failure_points.process.client_output import last_lines
 from mockcontroller.failure_points.process.placeholders import INSTANCE
 from mockcontroller.failure_points.report.results import describe_outcome
@@ -48,12 +48,18 @@ class Controls:
             return None
         return await self.check_arrival(case) or Remark("the second instance cannot run beside the first", problem)
 
-    def describe_join_loss(self, case: Case) -> str | None:
-        """Return what the control of a case has lacked. That may depend on timing, so the case may not show it."""
+    def judge_controls(self, case: Case) -> list[Verdict]:
+        """Return the verdicts on the controls that have run for a case, in which any missing record is only a risk."""
+        controls = [InParts, SideBySide] if find_class(case[0].fault).needs_second_instance else [InParts]
+        ledgers = [self._ledgers.get((control.name, case[0].point)) for control in controls]
+        return [judge_run(case, ledger, self._baseline, has_wrong_control=True) for ledger in ledgers if ledger]
+
+    def has_join_problem(self, case: Case) -> bool:
+        """Return whether the control with a second instance was wrong. The case may not show that, by its timing."""
         ledger = self._ledgers.get((SideBySide.name, case[0].point))
         if ledger is None or not find_class(case[0].fault).needs_second_instance:
-            return None
-        return self._describe_problem(case, ledger)
+            return False
+        return self._describe_problem(case, ledger) is not None
 
     async def check_arrival(self, case: Case) -> Remark | None:
         """Return why the wrong run of a situation does not count, if its parts alone make a difference."""
@@ -70,7 +76,7 @@ class Controls:
         point = case[0].point
         if (control.name, point) not in self._ledgers:
             ledger = await self._runner.run([control(control.name, point, {})])
-            self.waits_for_batches |= ledger.situation.waits_for_batches
+            self.waits_for_batches |= ledger.waits_for_batches
             self._ledgers[control.name, point] = ledger
         return self._ledgers[control.name, point]
 
@@ -82,8 +88,10 @@ class Controls:
         may_share_file = ledger.outputs.has_command and not self._baseline.settings.dependency
         if may_share_file or ledger.faults.obstacles or ledger.attempts[0].stop is None:
             return False
-        difference = judge_run(case, ledger, self._baseline).findings.difference
-        return bool(difference.lost) and not difference.unexpected
+        findings = judge_run(case, ledger, self._baseline).findings
+        # A total changes with any loss.
+        new_texts = findings.difference.unexpected.total() - sum(not change.has_id for change in findings.changes)
+        return bool(findings.difference.lost) and not new_texts
 
     def _describe_problem(self, case: Case, ledger: Ledger) -> str | None:
         if ledger.attempts[0].stop is None:
@@ -100,7 +108,7 @@ def _describe_conflict(ledger: Ledger) -> str | None:
     outcomes = (request.completion.outcome or "" for request in ledger.requests if request.completion)
     if error := next(filter(None, map(_FENCING_ERROR.search, outcomes)), None):
         return f"one gets {error[0]}, so put {INSTANCE} into its transactional.id or group.instance.id"
-    if (output := ledger.situation.second_failure) is not None:
+    if ledger.second_instance is not None and (output := ledger.second_instance.failure) is not None:
         problem = f"it exits without any fault; if it needs its own port, file or id, use {INSTANCE}"
         return "; its last output was: ".join([problem, *last_lines(output)[-1:]])
     return None

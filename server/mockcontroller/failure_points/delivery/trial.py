@@ -36,10 +36,8 @@ from mockcontroller.failure_points.delivery.selection.case_selection import (
 )
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.delivery.subject.application import Application
-from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
-from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
 from mockcontroller.failure_points.delivery.verdict.reruns import (
     list_rewritten_losses,
     list_rewritten_outputs,
@@ -184,28 +182,38 @@ class Trial:
         if obstacle := await self._controls.check_instances(case):
             return self._rule_out(case, obstacle)
         ledger = await self._run_until_decided(case)
-        if judge_run(case, ledger, self._baseline).is_wrong:
-            if obstacle := await self._controls.check_arrival(case):
-                return self._rule_out(case, obstacle)
-            if self._controls.waits_for_batches and not ledger.situation.waits_for_batches:
-                ledger = await self._allow_for_batches(case, ledger)
-        elif problem := self._controls.describe_join_loss(case):
-            if obstacle := await self._controls.check_arrival(case):
-                return self._rule_out(case, obstacle)
-            self._summary.risks.add_join_loss(case, problem)
+        is_wrong = judge_run(case, ledger, self._baseline).is_wrong
+        needs_control = is_wrong or self._controls.has_join_problem(case)
+        if needs_control and (obstacle := await self._controls.check_arrival(case)):
+            return self._judge_beside_wrong_control(case, ledger, obstacle)
+        if is_wrong and self._controls.waits_for_batches and not ledger.waits_for_batches:
+            ledger = await self._allow_for_batches(case, ledger)
+        self._add_control_risks(case)
         return self._judge(case, ledger)
 
     async def _allow_for_batches(self, case: Case, ledger: Ledger) -> Ledger:
         """Repeat a run that may have taken an incomplete batch for a stall. Any other wrong outcome stands."""
-        ledger = replace(ledger, situation=ledger.situation._replace(waits_for_batches=True))
+        ledger = replace(ledger, waits_for_batches=True)
         if judge_run(case, ledger, self._baseline).outcome is Outcome.HUNG:
             return await self._run_until_decided(case)
         return ledger
 
+    def _judge_beside_wrong_control(self, case: Case, ledger: Ledger, obstacle: Remark) -> Result:
+        verdict = judge_run(case, ledger, self._baseline, has_wrong_control=True)
+        if verdict.is_wrong:
+            return self._report(case, ledger, verdict)
+        self._summary.risks.add_missing_records(case, verdict)
+        return self._rule_out(case, obstacle)
+
     def _rule_out(self, case: Case, obstacle: Remark) -> Result:
-        """Report the case as not tested. Any run of it proves nothing, so that run's remarks are left out too."""
+        """Report the case as not tested. Its runs prove nothing, so only the risks of their missing records remain."""
+        self._add_control_risks(case)
         self._summary.add_run(case, self._baseline.first.ledger, [obstacle])
         return report_obstacle(case, obstacle.text)
+
+    def _add_control_risks(self, case: Case) -> None:
+        for verdict in self._controls.judge_controls(case):
+            self._summary.risks.add_missing_records(case, verdict)
 
     async def _discard_new_start(self, case: Case, ledger: Ledger) -> Ledger:
         """Return the ledger without its further run, if the application starts over and so would hide any loss."""
@@ -237,14 +245,14 @@ class Trial:
         if reference is None:
             self._report_unchecked_commit(case, ledger, "the service did not finish further input without faults")
             return []
-        difference = compare_with_baseline(Account(ledger), reference).difference
-        if not difference.lost:
-            return []
-        if difference.lost.total() <= difference.unexpected.total():
-            # Changed records may result from the time of that input.
-            self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
-            return []
         verdict = judge_run(case, ledger, reference)
+        if not verdict.findings.difference.lost:
+            if verdict.findings.has_unchecked_changes or verdict.findings.difference.unexpected:
+                # Changed records may result from the time of that input.
+                self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
+            if not verdict.is_wrong:
+                self._summary.risks.add_missing_records(case, verdict)
+            return []
         self._summary.risks.add_run(case, verdict)
         result, remarks = report_verdict(case, verdict, reference)
         remark = Remark(
@@ -265,7 +273,9 @@ class Trial:
         self._summary.add_run(case, ledger, [Remark(f"{reason}, so a later commit was not checked")])
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
-        verdict = judge_run(case, ledger, self._baseline)
+        return self._report(case, ledger, judge_run(case, ledger, self._baseline))
+
+    def _report(self, case: Case, ledger: Ledger, verdict: Verdict) -> Result:
         result, remarks = report_verdict(case, verdict, self._baseline)
         self._summary.risks.add_run(case, verdict)
         self._summary.add_run(case, ledger, remarks)

@@ -59,6 +59,8 @@ class Delivery(NamedTuple):
     lost_inputs: Sequence[NamedInput] = ()
     obstacle: str | None = None
     """Why a situation does not count. It is then not repeated."""
+    rules: Mapping[str, int] | None = None
+    """For each rule by which a missing record does not make the case wrong, the number of records that it covers."""
 
 
 class Result(NamedTuple):

@@ -1,6 +1,5 @@
 """The addresses of dependencies, and which of their calls get a fault."""
 
-import gzip
 from itertools import pairwise
 
 import pytest
@@ -160,9 +159,8 @@ def test_risk_remains_until_a_fault_has_affected_the_rows(faults, places):
         (b'{"k":0,"l":[{"a":1},{"a":2}]}', [b'{"k": 0, "l": [{"a": 1}]}', b'{"k": 0, "l": [{"a": 2}]}']),
     ],
 )
-@pytest.mark.parametrize("is_compressed", [False, True])
-def test_each_item_of_a_batch_is_a_record(body, values, is_compressed):
-    records = split_request(b"POST /", gzip.compress(body) if is_compressed else body, is_compressed=is_compressed)
+def test_each_item_of_a_batch_is_a_record(body, values):
+    records = split_request(b"POST /", body)
 
     assert [record.value for record in records] == values
 
@@ -189,7 +187,7 @@ def test_commit_gets_a_fault_with_any_size_of_batches(batch_size):
 
 @pytest.mark.parametrize("key", [b"POST /orders/7/items", b"POST /items?order=7", b"PUT /items"])
 def test_empty_list_that_may_replace_a_value_is_a_record(key):
-    assert len(split_request(key, b"[]", is_compressed=False)) == 1
+    assert len(split_request(key, b"[]")) == 1
 
 
 @pytest.mark.parametrize(
@@ -236,12 +234,6 @@ def test_last_call_without_a_response_gets_no_case():
     log.calls[-1].has_response = False
 
     assert build_profile([log], record_count=20).work_count == 20
-
-
-def test_each_member_of_a_gzip_body_is_read():
-    records = split_request(b"POST /", gzip.compress(b"1\n") + gzip.compress(b"2\n"), is_compressed=True)
-
-    assert [record.value for record in records] == [b"1", b"2"]
 
 
 def test_invalid_request_after_a_fault_is_reported():

@@ -3,8 +3,9 @@
 import pytest
 
 from kafkaproto.records import Header
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.links import InputIndex, find_link
+from mockcontroller.failure_points.delivery.model.links import find_link
 
 NUMBERS = [*range(1, 21, 2), *range(2, 21, 2)]
 """The default input, one partition after the other."""
@@ -34,9 +35,10 @@ def test_each_output_is_traced_to_its_input(template, build_output):
     inputs = build_inputs(template)
     outputs = [Entry("", **build_output(number)) for number in NUMBERS]
 
-    index = InputIndex(find_link(inputs, outputs), inputs)
+    link = find_link(inputs, outputs)
+    index = InputIndex(link, inputs)
 
-    assert index.is_certain
+    assert link.is_certain
     assert list(map(index.find_origins, outputs)) == [(record,) for record in inputs]
 
 

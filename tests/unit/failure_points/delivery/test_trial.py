@@ -6,6 +6,7 @@ import pytest
 
 from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.input_log import InputLog
 from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, WriteState
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.run.run_context import Hold
@@ -122,7 +123,8 @@ def test_report_says_if_the_last_request_varies():
 
 
 def build_stopped_run(records, reason=StopReason.COMMITTED):
-    return build_run(records, build_attempt("Produce")._replace(stop=ServiceStop(reason)))
+    attempt = build_attempt("Produce")._replace(stop=ServiceStop(reason))
+    return build_run(records, attempt, input_log=InputLog(has_repetitions=True))
 
 
 @pytest.mark.parametrize(

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.delivery.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
 from mockcontroller.failure_points.delivery.explain.failed_runs import advise_on_input, describe_input
-from mockcontroller.failure_points.delivery.model.output import OutputDifference, format_examples
+from mockcontroller.failure_points.delivery.model.output import format_examples, shorten
 from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import find_tracing_gap
-from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
+from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
+from mockcontroller.failure_points.delivery.verdict.findings import Findings, compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle
 from mockcontroller.failure_points.delivery.verdict.ordering import check_order_is_comparable
 from mockcontroller.failure_points.process.client_result import format_failure, format_hints
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.differences import Comparison
 
 
 def check_baseline(baseline: Baseline) -> None:
@@ -29,17 +33,16 @@ def check_baseline(baseline: Baseline) -> None:
     if LINES in empty_sources or len(empty_sources) == len(first):
         raise BaselineFailedError(_explain_missing_output(baseline, empty_sources))
     topics = baseline.outputs.keyed_sources
-    if not topics and not settings.has_keyed_lines and (settings.ordered or settings.compare != "record"):
+    if not topics and not settings.has_keyed_lines and (settings.ordered or settings.needs_keys):
         option = "--ordered" if settings.ordered else "--compare"
         advice = "; select its key and value with two groups in --compare-pattern" if settings.compares_last else ""
         raise BaselineFailedError(f"{option}: no topic is judged, and a line has no key{advice}")
     for topic in topics if settings.compares_last else ():
         if obstacle := find_obstacle(first[topic]) or find_obstacle(second[topic]):
             raise BaselineFailedError(f"--compare last: in {topic}, {obstacle}")
-    for source, difference in baseline.compare(baseline.second).items():
-        # The two runs may have left different inputs to a later batch.
-        if any(difference) and any(compare_with_baseline(baseline.second, baseline).difference):
-            raise BaselineFailedError(_explain_difference(baseline, source, difference))
+    if settings.compares_ids and (untraced := baseline.list_untraced_outputs()):
+        raise BaselineFailedError(_explain_missing_link(baseline, untraced[0]))
+    _check_agreement(baseline)
     if not baseline.record_count:
         raise BaselineFailedError("--compare last: each key ends with a tombstone, so there is no value to judge")
     if settings.service and baseline.outputs.is_printed and not baseline.first.ledger.inputs:
@@ -49,6 +52,28 @@ def check_baseline(baseline: Baseline) -> None:
         raise BaselineFailedError("\n".join([f"--input-command: without any fault, {gap}", *format_hints([advice])]))
     if settings.ordered:
         check_order_is_comparable(*((first[topic], second[topic]) for topic in topics))
+
+
+def _check_agreement(baseline: Baseline) -> None:
+    second = ComparedRun(baseline.second, baseline)
+    for source in baseline.outputs.sources:
+        comparison = second.compare(source)
+        if comparison.is_equal:
+            continue
+        # The two runs may have left different inputs to a later batch.
+        findings = compare_with_baseline(baseline.second, baseline)
+        if any(findings.difference):
+            raise BaselineFailedError(_explain_difference(baseline, source, comparison, findings))
+
+
+def _explain_missing_link(baseline: Baseline, source: str) -> str:
+    place = "the lines" if source == LINES else source
+    example = shorten(baseline.first.outputs[source][0].text)
+    advice = ["give each record of --input an id such as A7001 that reaches the output, or use --compare-pattern"]
+    if len(baseline.outputs.topics) > 1:
+        advice.append("to leave out a topic, name only the others with --output-topic")
+    problem = f"--compare id: no id of the inputs certainly reappears in {place}, as in {example}"
+    return "\n".join([problem, *format_hints(advice)])
 
 
 def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
@@ -82,25 +107,27 @@ def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
     return format_failure(f"without any fault {problem}", ledger.result, advice)
 
 
-def _explain_difference(baseline: Baseline, source: str, difference: OutputDifference) -> str:
+def _explain_difference(baseline: Baseline, source: str, comparison: Comparison, findings: Findings) -> str:
     place = f" in {source}" if source != LINES else ""
+    missing = Counter(record.text for record in comparison.missing)
+    missing.update(change.usual.text for change in comparison.changes if change.is_replacement)
     if baseline.settings.compares_last and source != LINES:
-        changes = difference.lost + difference.duplicated + difference.unexpected
-        examples = [f"the second differs in {format_examples(changes)}"]
+        examples = [f"the second differs in {format_examples(missing + comparison.duplicated + comparison.unexpected)}"]
     else:
-        only_first = format_examples(difference.lost) or "nothing"
-        only_second = format_examples(difference.unexpected + difference.duplicated) or "nothing"
+        only_first = format_examples(missing) or "nothing"
+        only_second = format_examples(comparison.unexpected + comparison.duplicated) or "nothing"
         examples = [f"only the first has {only_first}", f"only the second has {only_second}"]
     lines = [f"without any fault, two runs had different output{place}", *(f"  {line}" for line in examples)]
-    return "\n".join([*lines, *format_hints(_advise_on_difference(baseline, source))])
+    return "\n".join([*lines, *format_hints(_advise_on_difference(baseline, source, findings))])
 
 
-def _advise_on_difference(baseline: Baseline, source: str) -> list[str]:
+def _advise_on_difference(baseline: Baseline, source: str, findings: Findings) -> list[str]:
     if baseline.differs_only_in_earlier_values(baseline.second):
         return ["the last values of all keys agree, so for an aggregation use --compare last"]
-    if compare_with_baseline(baseline.second, baseline).has_unusual_delivery:
+    if findings.has_unusual_delivery:
         return ["an input has an output in only one run; check that it writes its last batch before it commits that"]
     remedy = "use --compare key or --compare value, or select a part of a text with --compare-pattern REGEX"
     if source == LINES:
         remedy = "compare only a part of each line with --compare-pattern REGEX, or use --output-command"
-    return [f"if a part varies, such as a time, {remedy}", "if it has local state, put that in {work_dir}"]
+    advice = [f"if a part varies, such as a time, {remedy}", "if it has local state, put that in {work_dir}"]
+    return [COMPARE_IDS_ADVICE, *advice] if differs_only_beside_ids(findings, baseline) else advice

@@ -93,6 +93,8 @@ def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
         reason = "the runs without faults do not agree on it; --output-topic shows how they differ"
         if baseline.settings.compares_last:
             reason = find_obstacle(first) or reason
+        elif baseline.settings.compares_ids and not baseline.is_traced(topic):
+            reason = "--compare id finds no id of the inputs there"
         elif have_equal_last_values(first, baseline.second.list_entries(topic)):
             reason = "the runs without faults agree only on its last values; --compare last judges those"
         yield f"topic {topic} is not judged, since {reason}"
@@ -104,8 +106,19 @@ def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
 def _warn_of_output(baseline: Baseline) -> Iterator[str]:
     account = baseline.first
     output_count = len(account.output)
-    repeated_count = output_count - len(count_texts(account.output))
-    if repeated_count:
+    indexes = baseline.traces.indexes
+    distinct = {
+        (source, entry.text, indexes[source].find_ids(entry))
+        for source, entries in account.outputs.items()
+        for entry in entries
+    }
+    repeated_count = output_count - len(distinct)
+    if baseline.settings.compares_ids:
+        yield (
+            "only the ids of the inputs were judged, so a wrong value, or a duplicate in place of a lost record, goes "
+            "unnoticed"
+        )
+    elif repeated_count:
         yield (
             f"{repeated_count:,} of the {output_count:,} compared records equal an earlier one, so a duplicate can "
             "hide a loss"

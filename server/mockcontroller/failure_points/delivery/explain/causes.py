@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.delivery.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
 from mockcontroller.failure_points.delivery.faults.table import list_faults, sort_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, WriteState
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
@@ -14,7 +15,9 @@ from mockcontroller.failure_points.delivery.verdict.fates import Fate
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
     from mockcontroller.failure_points.delivery.verdict.findings import Findings
+    from mockcontroller.failure_points.delivery.verdict.judge import Verdict
 
 _GENERAL_CAUSES = {
     Outcome.UNEXPECTED: "the output depends on state that a restart loses or on the size of a batch, or an error "
@@ -28,8 +31,10 @@ _GENERAL_CAUSES = {
 }
 
 
-def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Findings) -> str:
+def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
     """Return the usual cause of a wrong outcome."""
+    outcome, findings = verdict.outcome, verdict.findings
+    ledger = verdict.account.ledger.before_rerun or verdict.account.ledger
     if findings.unstored:
         return _explain_unstored(case, ledger)
     if _has_overtaken_first_batch(ledger):
@@ -43,11 +48,13 @@ def find_usual_cause(outcome: Outcome, case: Case, ledger: Ledger, findings: Fin
             "faults; commit only what is written"
         )
     if outcome is Outcome.LOST:
-        # A record whose content has changed counts as both lost and unexpected.
+        # Without a certain link, a record whose content has changed counts as both lost and unexpected.
         has_changed_records = findings.difference.unexpected.total() >= findings.difference.lost.total()
-        if has_changed_records:
+        if has_changed_records and not any(record.ids for record in findings.fates.select_covered(None)):
             return _GENERAL_CAUSES[Outcome.UNEXPECTED]
         return _explain_lost_call(findings) or _explain_loss(case, ledger)
+    if outcome is Outcome.UNEXPECTED and differs_only_beside_ids(findings, baseline):
+        return COMPARE_IDS_ADVICE
     if outcome is Outcome.DUPLICATED:
         return _explain_duplicates(case, ledger)
     if outcome is Outcome.HUNG and ledger.stop is not None:

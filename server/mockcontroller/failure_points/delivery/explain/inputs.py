@@ -17,6 +17,7 @@ from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
 
+MAX_NAMED_CASES = 3
 MAX_NAMED_INPUTS = 4
 """The limit for text."""
 MAX_LISTED_INPUTS = 1000
@@ -60,7 +61,7 @@ def describe_lossy_commits(fates: Fates, ledger: Ledger) -> dict[Point, str]:
 
 
 def _collect_certain_losses(fates: Fates) -> set[Input]:
-    return {origin for record in fates.select_missing(Fate.LOST) if record.is_certain for origin in record.origins}
+    return {record.origin for record in fates.select_missing(Fate.LOST) if record.origin is not None}
 
 
 def name_input(record: Input, ledger: Ledger) -> NamedInput:

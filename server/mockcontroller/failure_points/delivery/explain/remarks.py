@@ -8,11 +8,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import Case, Point
+from mockcontroller.failure_points.delivery.explain.covered_records import cite_rules
 from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
+from mockcontroller.failure_points.delivery.model.output import shorten
+from mockcontroller.failure_points.delivery.verdict import rules
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
-from mockcontroller.failure_points.delivery.verdict.fates import Fate
-from mockcontroller.failure_points.delivery.verdict.situation_risks import only_retries_bad_records
+from mockcontroller.failure_points.delivery.verdict.stops import only_retries_bad_records
 from mockcontroller.failure_points.process.client_output import last_lines
 
 if TYPE_CHECKING:
@@ -33,6 +35,7 @@ def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> It
     """Yield all remarks on a run."""
     yield from _list_service_remarks(case, verdict.account.ledger)
     yield from _list_run_remarks(case, verdict.account, verdict.findings)
+    yield from _list_rule_remarks(verdict.findings)
     yield from _list_outcome_remarks(verdict, settings)
 
 
@@ -42,16 +45,37 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
     if verdict.outcome is Outcome.DUPLICATED and settings.compares_last:
         yield Remark("input was fetched again and processed twice, so a last value is higher")
     ledger = verdict.account.ledger
-    if verdict.findings.changes:
-        extent = "they were not checked" if verdict.findings.has_unchecked_changes else "only their ids were checked"
-        text = f"other offsets or bad records have changed records of the output, so {extent}"
-        yield Remark(text, f"make sure that this one is right: {verdict.findings.changes[0]}")
-    if only_retries_bad_records(ledger, verdict.findings):
+    findings = verdict.findings
+    if findings.allowed_changes:
+        extent = "they were not checked" if findings.has_unchecked_changes else "only their ids were checked"
+        citation = cite_rules(rule for rule in findings.fates.list_rules() if rule is rules.CHANGED_OUTPUT)
+        text = f"other offsets or bad records have changed records of the output, so {extent}{citation}"
+        yield Remark(text, f"make sure that this one is right: {shorten(findings.allowed_changes[0])}")
+    if findings.uncompared and not verdict.is_wrong:
+        text = "the inputs were grouped into other records than without faults, so only their ids were checked"
+        yield Remark(text, f"make sure that this one is right: {shorten(findings.uncompared[0])}")
+    if only_retries_bad_records(ledger, findings.fates):
         yield Remark("the service delivered all other records, but did not come to rest, as in an endless retry")
-    if (output := ledger.situation.second_failure) is not None:
-        yield Remark("the second instance exited by itself", "".join(last_lines(output)[-1:]))
+    if ledger.second_instance is not None and ledger.second_instance.failure is not None:
+        yield Remark("the second instance exited by itself", "".join(last_lines(ledger.second_instance.failure)[-1:]))
     if verdict.has_failed_rerun:
         yield Remark("the missing records were not checked, since a further run without faults failed or hung too")
+
+
+def _list_rule_remarks(findings: Findings) -> Iterator[Remark]:
+    """Yield a remark for each rule that has excused a record without a risk, since a risk names its own rules."""
+    reasons = {
+        rules.DEAD_LETTER: f"their values or inputs are in {format_names('topic', findings.grown_topics)}",
+        rules.FAILED_CALL: "their calls have failed",
+        rules.EXPIRED: "their inputs expired before they were read",
+        rules.INCOMPLETE_BATCH: "their inputs are not committed yet",
+    }
+    for rule in findings.fates.list_rules():
+        if rule in reasons:
+            yield Remark(f"missing records do not count as lost, since {reasons[rule]}{cite_rules([rule])}")
+    for topic in findings.incomplete_topics:
+        text = f"topic {topic} is not judged, but lacks records that were sent or that it has without faults"
+        yield Remark(text + cite_rules([rules.UNJUDGED_TOPIC]))
 
 
 def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Iterator[Remark]:
@@ -63,22 +87,16 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
     if failures:
         texts = dict.fromkeys(fault.exit_remark for fault in list_faults(case) if fault.exit_remark)
         yield from (Remark(text, describe_failure(failures[0])) for text in texts)
-    if findings.fates.select_missing(Fate.NOT_COMMITTED) and not findings.difference.lost:
-        yield Remark("missing records do not count as lost, since their inputs are not committed yet")
     if findings.has_rejected_last_calls:
         text = "the last calls of --input-command failed, so it was not checked that the service recovers"
         yield Remark(text, "let the command pause after a failure, and if it does, check that the service reconnects")
-    if findings.fates.select_missing(Fate.EXPIRED):
-        yield Remark("missing records do not count as lost, since their inputs expired before they were read")
-    if any(record.is_certain for record in findings.fates.select_missing(Fate.DEAD_LETTER)):
-        topics = format_names("topic", findings.grown_topics)
-        yield Remark(f"missing records do not count as lost, since their values or inputs are in {topics}")
-    for topic in findings.incomplete_topics:
-        yield Remark(f"topic {topic} is not judged, but lacks records that were sent or that it has without faults")
     for topic in sorted({record.write.topic for record in account.select(RecordState.CLEANED, RecordState.DELETED)}):
         yield Remark(f"acknowledged records of topic {topic} were not checked, since they were deleted or compacted")
     if any(log.invalid_count for log in ledger.call_logs):
         yield Remark("requests to --output-http were rejected and not checked, since they are not valid HTTP/1")
+    for encoding in sorted({encoding for log in ledger.call_logs for encoding in log.undecoded_encodings}):
+        text = f"requests to --output-http with Content-Encoding {encoding!r} cannot be decoded"
+        yield Remark(text, "their bodies were compared as bytes, and no id was found in them")
     for topic, reason in ledger.unreadable.items():
         yield Remark(f"records of topic {topic} were not checked, since they cannot be decoded", reason)
 
@@ -97,7 +115,7 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
         text = "the service wrote its output, but its offsets left input unread"
         yield Remark(text, "whether it would go on with further input was not checked")
     was_killed = any(attempt.stop is not None and attempt.stop.was_killed for attempt in ledger.attempts)
-    if was_killed or ledger.situation.was_second_killed:
+    if was_killed or (ledger.second_instance is not None and ledger.second_instance.was_killed):
         yield Remark("the service did not exit in time after SIGTERM, and was killed")
     if any(attempt.stop is not None and attempt.stop.has_late_descendants for attempt in ledger.attempts):
         text = "processes of the command still ran long after SIGTERM, so their shutdown was not checked"

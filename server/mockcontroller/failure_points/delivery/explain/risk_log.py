@@ -10,9 +10,11 @@ from kafkaupgrade.text.wording import format_count, format_list, format_names
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, Case, format_case
 from mockcontroller.failure_points.cases.risks import NamedInput, Risk, RiskCode
+from mockcontroller.failure_points.delivery.explain.covered_records import Sighting, cite_rules, list_sightings
 from mockcontroller.failure_points.delivery.explain.failed_runs import describe_default_input
 from mockcontroller.failure_points.delivery.explain.inputs import (
     MAX_LISTED_INPUTS,
+    MAX_NAMED_CASES,
     MAX_NAMED_INPUTS,
     describe_record,
     name_input,
@@ -22,16 +24,15 @@ from mockcontroller.failure_points.delivery.explain.situation_risks import (
     describe_stop,
     list_undelivered_inputs,
 )
+from mockcontroller.failure_points.delivery.explain.unconfirmed_losses import describe_unconfirmed_losses
 from mockcontroller.failure_points.delivery.faults.calls.responses import LostCallResponse
-from mockcontroller.failure_points.delivery.model.ledger import Input
+from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
+from mockcontroller.failure_points.delivery.verdict import rules
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
-from mockcontroller.failure_points.delivery.verdict.other_topics import list_inputs_without_side_output
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
     from mockcontroller.failure_points.delivery.verdict.judge import Verdict
-
-MAX_NAMED_CASES = 3
 
 
 class RiskLog:
@@ -49,7 +50,8 @@ class RiskLog:
         self._excused_outcomes: set[Outcome] = set()
         self._situations: dict[RiskCode, dict[str, Verdict]] = defaultdict(dict)
         """The first run of each situation that has shown a risk, by the name of its case."""
-        self._join_loss: str | None = None
+        self._sightings: list[Sighting] = []
+        """The missing records of the runs that are not wrong."""
         self._lossy_names: set[str] = set()
         self._reached_apis: set[str] = set()
         self._line_evidence: dict[str, bool] = defaultdict(bool)
@@ -74,43 +76,43 @@ class RiskLog:
         if verdict.risk is not None:
             self._situations[verdict.risk].setdefault(format_case(case), verdict)
             self._add_case(verdict.risk, case)
-            return
-        fates = verdict.findings.fates
         if verdict.excused_outcome is not None:
             self._excused_outcomes.add(verdict.excused_outcome)
             self._add_case(RiskCode.FAILED_WRITE, case)
-        if any(not record.is_certain for record in fates.select_missing(Fate.DEAD_LETTER)):
-            self._unchecked_topics.update(verdict.findings.grown_topics)
-            self._add_case(RiskCode.UNCHECKED_DEAD_LETTER, case)
-        for record in self._list_doubtful_inputs(verdict):
-            if record.identity in self._usually_without_output:
-                continue
-            self._add_case(RiskCode.NO_OUTPUT, case)
-            if record.identity not in self._newly_without_output and len(self._named_inputs) < MAX_LISTED_INPUTS:
-                self._named_inputs.append(name_input(record, ledger))
-            self._newly_without_output[record.identity] = record
+        self.add_missing_records(case, verdict)
 
-    def add_join_loss(self, case: Case, problem: str) -> None:
-        """Add what the control of a passed case has lacked. A control is not repeated, so it accuses nobody."""
-        self._join_loss = problem
-        self._add_case(RiskCode.UNCONFIRMED_LOSS, case)
-
-    def _list_doubtful_inputs(self, verdict: Verdict) -> Iterator[Input]:
-        """Yield the inputs of a right run that lack an output, for no reason that is known to be harmless."""
+    def add_missing_records(self, case: Case, verdict: Verdict) -> None:
+        """Add the risks of the rules that have applied in a run of a case, or in one of its controls."""
         fates = verdict.findings.fates
-        yield from fates.select_inputs(Fate.NO_OUTPUT)
-        if self._baseline.is_backlog_unusual(verdict.account.ledger):
-            yield from fates.select_inputs(Fate.NOT_COMMITTED)
-        processed = {record.identity for record in fates.select_inputs(Fate.DELIVERED, Fate.NOT_TRACEABLE)}
-        absent = list_inputs_without_side_output(verdict.account, self._baseline)
-        yield from (record for record in absent if record.identity in processed)
+        for sighting in list_sightings(format_case(case), verdict):
+            self._sightings.append(sighting)
+            if sighting.rule.risk is RiskCode.UNCHECKED_DEAD_LETTER:
+                self._unchecked_topics.update(verdict.findings.grown_topics)
+            # An input that has no output without faults is named in any case.
+            if sighting.rule.risk is not None and sighting.rule is not rules.UNJUDGED_INPUT:
+                self._add_case(sighting.rule.risk, case)
+        doubtful = [origin for record in fates.select_covered(rules.UNJUDGED_INPUT) for origin in record.origins]
+        if verdict.findings.interruption is None:
+            doubtful += fates.select_inputs(Fate.NO_OUTPUT)
+            if self._baseline.is_backlog_unusual(verdict.account.ledger):
+                doubtful += fates.select_inputs(Fate.NOT_COMMITTED)
+        for record in doubtful:
+            self._add_input_without_output(case, record, verdict.account.ledger)
+
+    def _add_input_without_output(self, case: Case, record: Input, ledger: Ledger) -> None:
+        if record.identity in self._usually_without_output:
+            return
+        self._add_case(RiskCode.NO_OUTPUT, case)
+        if record.identity not in self._newly_without_output and len(self._named_inputs) < MAX_LISTED_INPUTS:
+            self._named_inputs.append(name_input(record, ledger))
+        self._newly_without_output[record.identity] = record
 
     def list_risks(self) -> list[Risk]:
         """Return a risk for each code that applies."""
         return [
             Risk(
                 code,
-                message,
+                message + cite_rules(self._list_rules(code)),
                 cases=list(self._case_names[code]),
                 inputs=self._name_inputs(code),
                 fails=self._baseline.settings.fails_on(code),
@@ -118,17 +120,27 @@ class RiskLog:
             for code, message in self._iter_messages()
         ]
 
+    def _select_sightings(self, code: RiskCode) -> list[Sighting]:
+        sightings = [sighting for sighting in self._sightings if sighting.rule.risk is code]
+        if code is RiskCode.UNCONFIRMED_LOSS:
+            # A case that has lost records in another run has confirmed the loss.
+            return [sighting for sighting in sightings if sighting.case_name not in self._lossy_names]
+        return sightings
+
+    def _list_rules(self, code: RiskCode) -> list[rules.Rule]:
+        return [sighting.rule for sighting in self._select_sightings(code)]
+
     def _name_inputs(self, code: RiskCode) -> list[NamedInput]:
+        """Return the inputs of a risk. Each has its place in the first run that has shown it."""
         if code is RiskCode.NO_OUTPUT:
             return list(self._named_inputs)
-        # Each run has its own offsets, so the inputs are those of the run with the most.
-        verdict = max(
-            self._situations[code].values(), key=lambda each: len(list_undelivered_inputs(each)), default=None
-        )
-        if verdict is None:
-            return []
-        records = list_undelivered_inputs(verdict)[:MAX_LISTED_INPUTS]
-        return [name_input(record, verdict.account.ledger) for record in records]
+        runs = [(list_undelivered_inputs(each), each.account.ledger) for each in self._situations[code].values()]
+        runs += [(sighting.inputs, sighting.ledger) for sighting in self._select_sightings(code)]
+        named: list[tuple[Input, Ledger]] = []
+        for records, ledger in runs:
+            known = {record.identity for record, _ in named}
+            named += [(record, ledger) for record in records if record.identity not in known]
+        return [name_input(*item) for item in named[:MAX_LISTED_INPUTS]]
 
     def _describe_stop(self, code: RiskCode) -> str | None:
         return next((describe_stop(*item, self._baseline) for item in self._situations[code].items()), None)
@@ -140,12 +152,16 @@ class RiskLog:
     def _format_cases(self, code: RiskCode) -> str:
         return format_list(self._case_names[code], MAX_NAMED_CASES)
 
+    def _format_cases_of(self, rule: rules.Rule) -> str:
+        names = dict.fromkeys(sighting.case_name for sighting in self._sightings if sighting.rule is rule)
+        return format_list(list(names), MAX_NAMED_CASES)
+
     def _iter_messages(self) -> Iterator[tuple[RiskCode, str]]:
         skips = [describe_skip(*item) for item in self._situations[RiskCode.LATEST].items()]
         messages = {
             RiskCode.NO_OUTPUT: self._describe_missing_output(),
             RiskCode.UNCHECKED_DEAD_LETTER: self._describe_dead_letters(),
-            RiskCode.UNCONFIRMED_LOSS: self._describe_join_loss(),
+            RiskCode.UNCONFIRMED_LOSS: self._describe_unconfirmed_losses(),
             RiskCode.FAILED_WRITE: self._describe_failed_writes(),
             RiskCode.LATEST: _describe_latest(self._baseline, skips),
             RiskCode.EXPIRED_OFFSET: self._describe_stop(RiskCode.EXPIRED_OFFSET),
@@ -155,15 +171,8 @@ class RiskLog:
         }
         return ((code, message) for code, message in messages.items() if message is not None)
 
-    def _describe_join_loss(self) -> str | None:
-        # A case that has lost records in another run has confirmed it.
-        if self._lossy_names.issuperset(self._case_names[RiskCode.UNCONFIRMED_LOSS]):
-            return None
-        names = self._format_cases(RiskCode.UNCONFIRMED_LOSS)
-        return (
-            f"in one run with a second instance and {self._join_loss}; check its commits at a rebalance, and try "
-            f"{names} again"
-        )
+    def _describe_unconfirmed_losses(self) -> str | None:
+        return "; ".join(describe_unconfirmed_losses(self._select_sightings(RiskCode.UNCONFIRMED_LOSS))) or None
 
     def _describe_missing_output(self) -> str | None:
         clauses = []
@@ -175,6 +184,10 @@ class RiskLog:
             clauses.append(f"without any fault, {inputs} give {records}, and cannot all be traced there")
         if self._newly_without_output:
             clauses.append(f"at {self._format_cases(RiskCode.NO_OUTPUT)}, {_list_inputs(self._newly_without_output)}")
+        if names := self._format_cases_of(rules.UNPROCESSED_SHARE):
+            clauses.append(
+                f"at {names}, missing records have no id, and were taken for those of expired or waiting inputs"
+            )
         if not clauses:
             return None
         if waiting_count := len(self._baseline.waiting_inputs):
@@ -202,13 +215,20 @@ class RiskLog:
         return bool(baseline.waiting_inputs) or (has_fewer_outputs and not baseline.settings.compares_last)
 
     def _describe_dead_letters(self) -> str | None:
-        if not self._unchecked_topics:
-            return None
-        return (
-            f"{self._format_cases(RiskCode.UNCHECKED_DEAD_LETTER)}: records are missing, and it was not checked that "
-            f"the dead letters in {format_names('topic', sorted(self._unchecked_topics))} restore them; either the "
-            "application has consumed those and may have dropped a retry, or no id of --input reappears in the output"
-        )
+        topics = format_names("topic", sorted(self._unchecked_topics))
+        clauses = []
+        if names := self._format_cases_of(rules.PENDING_RETRY):
+            clauses.append(
+                f"{names}: records are missing, and wait in {topics} for a retry that was not seen; to wait for that "
+                "retry, set --quiet-time and --timeout above its delay"
+            )
+        if names := self._format_cases_of(rules.UNCHECKED_DEAD_LETTER):
+            clauses.append(
+                f"{names}: records are missing, and it was not checked that the dead letters in {topics} restore them; "
+                "either the application has consumed those and may have dropped a retry, or no id of --input reappears "
+                "in the output"
+            )
+        return "; ".join(clauses) or None
 
     def _describe_failed_writes(self) -> str | None:
         if not self._excused_outcomes:

@@ -9,6 +9,7 @@ from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Injection, Point
 from mockcontroller.failure_points.delivery.explain.causes import find_usual_cause
+from mockcontroller.failure_points.delivery.explain.changed_texts import describe_changes
 from mockcontroller.failure_points.delivery.explain.inputs import (
     MAX_LISTED_INPUTS,
     describe_lossy_commits,
@@ -23,9 +24,11 @@ from mockcontroller.failure_points.delivery.explain.run_events import (
     sample_events,
 )
 from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline
-from mockcontroller.failure_points.delivery.faults.table import describe_case
+from mockcontroller.failure_points.delivery.faults.table import describe_case, list_faults
 from mockcontroller.failure_points.delivery.model.output import format_examples
+from mockcontroller.failure_points.delivery.verdict import rules
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.verdict.differences import count_missing
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
 from mockcontroller.failure_points.report.results import Delivery, Result
@@ -56,7 +59,9 @@ def report_verdict(case: Case, verdict: Verdict, baseline: Baseline) -> RunRepor
 
 def report_obstacle(case: Case, obstacle: str) -> Result:
     """Return the result of a situation that cannot be judged."""
-    delivery = Delivery(0, 0, 0, restarts=0, seconds=0.0, timeline=(), cause="", triggered=False, obstacle=obstacle)
+    delivery = Delivery(
+        0, 0, 0, restarts=0, seconds=0.0, timeline=(), cause="", triggered=False, obstacle=obstacle, rules={}
+    )
     return Result(
         case,
         Outcome.NOT_MET,
@@ -71,9 +76,9 @@ def report_obstacle(case: Case, obstacle: str) -> Result:
     )
 
 
-def _find_obstacle(verdict: Verdict) -> str | None:
+def _find_obstacle(case: Case, verdict: Verdict) -> str | None:
     ledger = verdict.account.ledger
-    if verdict.outcome is not Outcome.NOT_MET or not ledger.situation.arrival.is_staged:
+    if verdict.outcome is not Outcome.NOT_MET or not list_faults(case)[0].arrival.is_staged:
         return None
     if verdict.findings.has_unchecked_changes:
         return "other offsets or bad records change its output"
@@ -92,7 +97,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     findings = verdict.findings
     difference = findings.difference
     # After a failure or a hang, a further run might deliver all that was not acknowledged.
-    is_complete = ledger.result.exit == 0 or (outcome is Outcome.LOST and not findings.unstored)
+    has_finished = ledger.result.exit == 0 and verdict.risk is None
+    is_complete = has_finished or (outcome is Outcome.LOST and not findings.unstored)
     lost = findings.fates.select_inputs(Fate.LOST) if is_complete else []
     lost_inputs = [name_input(record, ledger) for record in lost[:MAX_LISTED_INPUTS]]
     losses = describe_lossy_commits(findings.fates, ledger) if is_complete else {}
@@ -105,7 +111,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         restarts=len(ledger.attempts) - 1,
         seconds=round(ledger.seconds, 3),
         timeline=describe_timeline(case, events, lost_inputs[0].commit if lost_inputs else None),
-        cause=find_usual_cause(outcome, case, ledger.before_rerun or ledger, findings) if verdict.is_wrong else "",
+        cause=find_usual_cause(case, verdict, baseline) if verdict.is_wrong else "",
         reordered=len(findings.order_changes),
         diverted=findings.diverted_count,
         triggered=ledger.all_triggered,
@@ -113,7 +119,11 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         stalled=ledger.has_stalled,
         fates=findings.fates.count_inputs() if is_complete else None,
         lost_inputs=lost_inputs,
-        obstacle=_find_obstacle(verdict),
+        obstacle=_find_obstacle(case, verdict),
+        rules={
+            rule.name: count_missing(findings.fates.select_covered(rule)).total()
+            for rule in findings.fates.list_rules()
+        },
     )
     # A further run does not show why the application has stalled, or has lost a record.
     has_earlier_cause = outcome is Outcome.LOST or (ledger.has_stalled and outcome is Outcome.HUNG)
@@ -143,6 +153,7 @@ def _describe_findings(findings: Findings, ledger: Ledger, *, is_complete: bool)
         yield f"{findings.unstored.total():,} lost although acknowledged: {format_examples(findings.unstored)}"
     others = findings.difference._replace(lost=findings.difference.lost - findings.unstored)
     yield from others.describe(is_complete=is_complete)
+    yield from describe_changes(findings)
     if is_complete:
         yield from describe_lost_inputs(findings.fates, ledger)
     if findings.order_changes:
@@ -151,8 +162,8 @@ def _describe_findings(findings: Findings, ledger: Ledger, *, is_complete: bool)
 
 def _describe_dead_letters(findings: Findings, baseline: Baseline) -> Iterator[str]:
     topics = format_names("topic", findings.grown_topics)
-    diverted = findings.fates.select_missing(Fate.DEAD_LETTER)
-    if any(not record.is_certain for record in diverted):
+    diverted = findings.fates.select_covered(*rules.DEAD_LETTER_RULES)
+    if any(record.rule is not rules.DEAD_LETTER for record in diverted):
         yield f"{findings.diverted_count:,} missing, and the dead letters in {topics} were not checked"
     elif diverted:
         yield f"{findings.diverted_count:,} written to {topics} instead"

@@ -17,7 +17,8 @@ from mockcontroller.failure_points.cases.points import (
 )
 from mockcontroller.failure_points.cases.risks import RISKS_AMONG_WARNINGS
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.explain.risk_log import MAX_NAMED_CASES, RiskLog
+from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_CASES
+from mockcontroller.failure_points.delivery.explain.risk_log import RiskLog
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.explain.untried_triggers import list_untried_triggers
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage
@@ -138,7 +139,9 @@ class Summary:
             yield "an error in a dependency's own protocol, such as a deadlock"
         if baseline.outputs.has_command and not self.risks.has_reached_lines:
             yield "a slow or failed write to the file or database, and an auto-commit during it"
-        if baseline.settings.compares_last:
+        if baseline.settings.compares_ids:
+            yield "the content and the order of records"
+        elif baseline.settings.compares_last:
             yield "the earlier values of each key"
         elif not baseline.settings.ordered:
             yield "the order of records (--ordered)" if baseline.outputs.keyed_sources else "the order of lines"

@@ -11,7 +11,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS
 from mockcontroller.failure_points.cases.fault_specs import select_point
 from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, HTTP_API, BaselineRequest, Injection, Point
-from mockcontroller.failure_points.delivery.model.situations import Arrival
+from mockcontroller.failure_points.delivery.model.arrival import Arrival
 from mockcontroller.options.fault_values import parse_seconds
 
 if TYPE_CHECKING:

@@ -1,1 +1,1 @@
-"""The plain data that the other packages exchange."""
+"""The plain data that the other packages exchange, and the functions that read records."""

@@ -59,6 +59,8 @@ class CallLog(NamedTuple):
     calls: Sequence[Call]
     invalid_count: int = 0
     """The requests to ``--output-http`` that were not plain HTTP/1."""
+    undecoded_encodings: Sequence[str] = ()
+    """The values of ``Content-Encoding`` with which a request to ``--output-http`` could not be decoded."""
 
 
 class CallProfile(NamedTuple):

@@ -2,15 +2,11 @@
 
 from __future__ import annotations
 
-import gzip
 import json
 import re
-import zlib
-from contextlib import suppress
 
 from kafkaproto.records import Record
 
-_GZIP_MAGIC = b"\x1f\x8b"
 _FIXED_SEGMENT = re.compile(r"[A-Za-z_.:-]*(?:v[0-9])?")
 _COUNT_NAME = re.compile(r"(?:\w+_)?count|\w*Count|batch_size|batchSize|size|length")
 _SEPARATOR = re.compile(rb"[^\w.-]")
@@ -24,12 +20,8 @@ def name_route(key: bytes) -> str:
     return "/".join(segment if _FIXED_SEGMENT.fullmatch(segment) else "*" for segment in path.split("/"))
 
 
-def split_request(key: bytes, body: bytes, *, is_compressed: bool) -> list[Record]:
+def split_request(key: bytes, body: bytes) -> list[Record]:
     """Return a record for the body, or for each item of a batch, since a fault regroups the batches."""
-    if is_compressed:
-        # A gzip header has the time. Any other encoding is compared as it is.
-        with suppress(zlib.error, gzip.BadGzipFile, EOFError):
-            body = gzip.decompress(body) if body.startswith(_GZIP_MAGIC) else zlib.decompress(body)
     try:
         items = [item for document in _parse_documents(body) for item in _list_items(document)]
         values = [json.dumps(item, ensure_ascii=False, sort_keys=True).encode() for item in items]

@@ -15,7 +15,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
-from mockcontroller.failure_points.delivery.model.situations import SituationLog
+from mockcontroller.failure_points.delivery.model.input_log import InputLog, Place
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, LINES, Outputs
 
 if TYPE_CHECKING:
@@ -73,6 +73,11 @@ class Input(NamedTuple):
     def identity(self) -> object:
         """What it has in each run. A setup may write it to another partition each time."""
         return self.topic, self.entry.key, self.entry.value
+
+    @property
+    def place(self) -> Place:
+        """Where the record is stored in its own run."""
+        return self.topic, *self.entry.position
 
 
 def count_texts(entries: Iterable[Entry]) -> Counter[str]:
@@ -179,6 +184,15 @@ class Attempt(NamedTuple):
     """When it has got SIGTERM, if it has."""
 
 
+class SecondInstanceLog(NamedTuple):
+    """How the second process of a service has ended."""
+
+    was_killed: bool = False
+    """Whether the process did not exit in time after SIGTERM."""
+    failure: str | None = None
+    """The output of the process, if it has exited by itself."""
+
+
 @dataclass(frozen=True)
 class Ledger:
     """All observations of one run."""
@@ -225,7 +239,10 @@ class Ledger:
     caller: ClientResult | None = None
     """The result of ``--input-command``, which has no exit code if it has not ended."""
     accepted_calls: Sequence[Input] = ()
-    situation: SituationLog = field(default_factory=SituationLog)
+    input_log: InputLog = field(default_factory=InputLog)
+    second_instance: SecondInstanceLog | None = None
+    waits_for_batches: bool = False
+    """Whether the service is known to leave an incomplete batch uncommitted until more input arrives."""
 
     @cached_property
     def requests(self) -> list[ReceivedRequest]:
@@ -319,6 +336,12 @@ class Ledger:
         read_only_topics = set(self.fetched).difference(self.other_topics, self.outputs.topics)
         topics = sorted(self.logs.keys() & {*self.input_topics, *read_only_topics})
         return [Input(topic, entry) for topic in topics for entry in self.logs[topic].entries]
+
+    @cached_property
+    def originals(self) -> dict[Input, Input]:
+        """For each generated input, the input of which it is a copy."""
+        records = {record.place: record for record in self.input_records} if self.input_log.originals else {}
+        return {records[place]: records[original] for place, original in self.input_log.originals.items()}
 
     @property
     def fetched_inputs(self) -> list[Entry]:

@@ -17,6 +17,9 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
     from mockcontroller.failure_points.process.client_result import ClientResult
 
+NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|\b\w*[0-9]\w*(?:\.[0-9]+)?", re.ASCII)
+"""This includes a UUID, and any other id with a digit."""
+
 _MAX_EXAMPLES = 3
 _MAX_EXAMPLE_LENGTH = 120
 _ESCAPE = re.compile(r"\\(?:udc|x(?=[89a-f])|\\)")
@@ -35,7 +38,7 @@ class OutputReader:
         self._parts = [settings.compare]
         self._compares_last = settings.compares_last
         self._has_keyed_lines = settings.has_keyed_lines
-        if settings.compare == "record":
+        if settings.compare == "record" or settings.compares_ids:
             self._parts = ["key", "value"] if self._pattern is None else ["value"]
 
     def read_record(self, record: Record, partition: int) -> Entry:
@@ -103,6 +106,11 @@ def quote_text(text: str | None) -> str:
     The quoted texts are compared, so the unprintable character of the same number becomes ``\u0085``.
     """
     return _ESCAPE.sub(lambda match: _REPLACED_ESCAPES.get(match[0], match[0]), repr(text))
+
+
+def mask_numbers(text: str) -> str:
+    """Return the *form* of a text, in which each number and id is 0."""
+    return NUMBER.sub("0", text)
 
 
 def _build_keyed_line(key: str, value: str) -> Entry:

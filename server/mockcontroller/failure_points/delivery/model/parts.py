@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry
 
 PartPath = tuple[str | int, ...]
-"""Leads to a part, as ``("value", "order", 0)`` to the first word of the JSON field ``order``.
+"""The place of a part in a record. ``("value", "order", 0)`` is the first word of the JSON field ``order``.
 
 All elements of a JSON array have the same path, since their position depends on the size of a batch.
 """
@@ -21,29 +21,38 @@ KEY: PartPath = ("key",)
 VALUE: PartPath = ("value",)
 
 _WORD = re.compile(r"[^\W_]+")
-_MAX_WORDS = 64
+_COMPOUND = re.compile(r"\b[^\W_]+(?:[-_][^\W_]+)+")
+"""An id such as ``ORD-17``, whose words alone may occur anywhere."""
+_PLAIN_WORD = re.compile(r"\b[^\W\d_]{3,}\b")
 _MAX_DEPTH = 16
-"""Both limit the work for one record. An id is rarely beyond them."""
+"""This limits the work for one record. An id is rarely nested more deeply."""
 
 
-def iter_parts(entry: Entry) -> Iterator[tuple[PartPath, str]]:
-    """Yield each part that is not empty, with its path."""
+def iter_parts(entry: Entry, max_words: int | None = None) -> Iterator[tuple[PartPath, str]]:
+    """Yield each part of a record that is not empty, with its path. ``max_words`` applies to each text in it."""
     for root, text in iter_texts(entry):
-        for path, node in iter_nodes(text, root):
-            if isinstance(node, str) and node:
-                yield path, node
-                yield from _iter_words(node, path)
+        yield from _iter_parts_of_node(text, root, max_words)
 
 
-def read_part(entry: Entry, path: PartPath) -> set[str]:
+def iter_tokens(node: object) -> Iterator[str]:
+    """Yield the parts of a text or of parsed JSON, without their paths."""
+    return (text for _, text in _iter_parts_of_node(node, VALUE, max_words=None))
+
+
+def list_parts(entry: Entry, path: PartPath) -> list[str]:
     """Return the texts at a path. Only an array or a repeated header has several."""
     if path in (KEY, VALUE):
-        return {text for root, text in iter_texts(entry) if root == path}
-    return {text for other_path, text in iter_parts(entry) if other_path == path}
+        return [text for root, text in iter_texts(entry) if root == path]
+    return [text for other_path, text in iter_parts(entry) if other_path == path]
+
+
+def collect_plain_words(entry: Entry) -> set[str]:
+    """Return the words of a record's key and value that have no digit, and so are no id, number or time."""
+    return {word for data in (entry.key, entry.value) if data for word in _PLAIN_WORD.findall(decode_text(data))}
 
 
 def iter_texts(entry: Entry) -> Iterator[tuple[PartPath, str]]:
-    """Yield the key, the value and each header, unless they are empty."""
+    """Yield the key, the value and each header of a record, unless they are empty."""
     headers = [(("headers", name), data) for name, data in entry.headers]
     for path, data in [(KEY, entry.key), (VALUE, entry.value), *headers]:
         if data:
@@ -51,7 +60,7 @@ def iter_texts(entry: Entry) -> Iterator[tuple[PartPath, str]]:
 
 
 def iter_nodes(node: object, path: PartPath) -> Iterator[tuple[PartPath, object]]:
-    """Yield a text, and if it is JSON, all its objects, arrays and fields. A field may contain JSON as text again."""
+    """Yield a text. If the text is JSON, also yield its objects, arrays and fields, which may contain JSON again."""
     yield path, node
     if len(path) > _MAX_DEPTH:
         return
@@ -84,7 +93,18 @@ def _looks_like_json(text: str) -> bool:
     return text.lstrip().startswith(("{", "["))
 
 
-def _iter_words(text: str, path: PartPath) -> Iterator[tuple[PartPath, str]]:
-    if not _WORD.fullmatch(text) and parse_json(text) is None:
-        for index, word in enumerate(islice(_WORD.finditer(text), _MAX_WORDS)):
-            yield (*path, index), word[0]
+def _iter_parts_of_node(root: object, root_path: PartPath, max_words: int | None) -> Iterator[tuple[PartPath, str]]:
+    for path, node in iter_nodes(root, root_path):
+        if isinstance(node, str) and node:
+            yield path, node
+            yield from _iter_words(node, path, max_words)
+
+
+def _iter_words(text: str, path: PartPath, max_words: int | None) -> Iterator[tuple[PartPath, str]]:
+    if _WORD.fullmatch(text) or parse_json(text) is not None:
+        return
+    for index, word in enumerate(islice(_WORD.finditer(text), max_words)):
+        yield (*path, index), word[0]
+    for index, compound in enumerate(islice(_COMPOUND.finditer(text), max_words)):
+        if compound[0] != text:
+            yield (*path, "-", index), compound[0]

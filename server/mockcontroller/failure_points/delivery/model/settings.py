@@ -19,8 +19,10 @@ from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 
 LAST = "last"
-RECORD_PARTS = ("record", "key", "value", LAST)
-"""The choices of ``--compare``. A record is its key and its value, and `LAST` is each key's last value."""
+ID = "id"
+RECORD_PARTS = ("record", "key", "value", LAST, ID)
+"""The choices of ``--compare``. A record is its key and its value. `LAST` is each key's last value, and `ID` the ids of
+the inputs that a record results from."""
 JSONL = "jsonl"
 INPUT_FORMATS = ("text", JSONL)
 NUMBERED_COUNT = 20
@@ -92,6 +94,16 @@ class DeliverySettings(NamedTuple):
         return self.compare == LAST
 
     @property
+    def compares_ids(self) -> bool:
+        """Whether only the ids of the inputs are compared, and no text."""
+        return self.compare == ID
+
+    @property
+    def needs_keys(self) -> bool:
+        """Whether ``--compare`` selects a part that only a record has, and a line lacks."""
+        return self.compare not in ("record", ID) and not self.has_keyed_lines
+
+    @property
     def has_keyed_lines(self) -> bool:
         """Whether last values are compared in lines too, whose key and value are the two groups of the pattern."""
         return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
@@ -147,6 +159,8 @@ class DeliverySettings(NamedTuple):
             raise OptionError("--ordered: with --compare key, all records of a key are equal; use --compare-pattern")
         if self.ordered and self.compares_last:
             raise OptionError("--ordered: with --compare last, only one record of each key is judged")
+        if self.ordered and self.compares_ids:
+            raise OptionError("--ordered: with --compare id, records cannot be told apart; use --compare-pattern")
         if self.keys is not None:
             if self.input is not None:
                 raise OptionError("--keys: applies only to the default input; with --input, use --key-separator")

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.delivery.kafka.input_producer import InputProducer
 from mockcontroller.failure_points.delivery.kafka.topic_reader import PartitionLog, TopicReader
 from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.subject.input_parts import Parts, add_bad_records, divide_input
 
 if TYPE_CHECKING:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import trio
@@ -13,18 +14,20 @@ from kafkaproto.records import BatchError, iter_batches
 from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
 from mockcontroller.failure_points.delivery.kafka.topic_reader import EndOffsets, TopicReader
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.input_log import InputLog, Place
 from mockcontroller.failure_points.delivery.model.ledger import (
     NO_OFFSET,
     Entry,
     Ledger,
     Partition,
     Position,
+    SecondInstanceLog,
     TopicLog,
     Write,
     collect_acks,
 )
-from mockcontroller.failure_points.delivery.model.situations import Place, SituationLog
 from mockcontroller.failure_points.delivery.observe.traffic import SentBatch
+from mockcontroller.failure_points.delivery.run.skips import find_skipped_records
 from mockcontroller.node.errors import ClusterStateError
 
 if TYPE_CHECKING:
@@ -64,11 +67,12 @@ class LedgerBuilder:
         logs = await self._read_logs(written_names)
         groups = self._traffic.positions.all_committing_groups
         offsets = await read_committed_offsets(self._client, groups, waits=not self._run.state.open_transactions)
-        situation = self._build_situation(logs, offsets)
+        input_log = self._build_input_log(logs, offsets)
         logs = {name: self._remove_bad_records(name, log) for name, log in logs.items()}
         writes = [self._decode_write(batch) for batch in self._traffic.sent]
         rename = self._reader.restore_placeholders
-        return Ledger(
+        second = self._run.state.second
+        ledger = Ledger(
             attempts=attempts,
             faults=faults,
             fetched=self._collect_fetched(),
@@ -91,11 +95,15 @@ class LedgerBuilder:
             http_output=[self._reader.read_record(record, partition=0) for record in self._run.http_records],
             caller=self._run.caller.result,
             accepted_calls=accepted_calls,
-            situation=situation,
+            input_log=input_log,
+            second_instance=SecondInstanceLog(second.was_killed, second.failure) if second.was_started else None,
+            waits_for_batches=self._run.arrival.is_staged and self._run.pace.waits_for_batches,
             seconds=trio.current_time() - self._start_time,
         )
+        skipped = find_skipped_records(ledger, self._run.arrival, self._run.work_topics)
+        return replace(ledger, input_log=input_log._replace(skipped=skipped))
 
-    def _build_situation(self, logs: Mapping[str, TopicLog], offsets: Mapping[Partition, int]) -> SituationLog:
+    def _build_input_log(self, logs: Mapping[str, TopicLog], offsets: Mapping[Partition, int]) -> InputLog:
         run = self._run
         fed_topics = set()
         has_uncommitted_bad_record = False
@@ -106,23 +114,22 @@ class LedgerBuilder:
             bad_positions = {entry.position for entry in entries if entry.key in run.feed.bad_keys}
             if bad_positions.difference(self._iter_committed(name, logs[name], offsets)):
                 has_uncommitted_bad_record = True
-        return SituationLog(
-            run.arrival,
+        return InputLog(
             fed_topics=fed_topics,
             bad_keys=set(run.feed.bad_keys),
             has_uncommitted_bad_record=has_uncommitted_bad_record,
-            expired_places=set(self._iter_expired()),
-            waits_for_batches=run.arrival.is_staged and run.pace.waits_for_batches,
-            has_second_instance=run.state.second.was_started,
-            was_second_killed=run.state.second.was_killed,
-            second_failure=run.state.second.failure,
+            deleted=set(self._iter_deleted({})),
+            expired=set()
+            if run.feed.offsets_at_expiry is None
+            else set(self._iter_deleted(run.feed.offsets_at_expiry)),
+            has_markers=run.arrival.has_gaps,
+            has_repetitions=run.state.has_further_input,
         )
 
-    def _iter_expired(self) -> Iterator[Place]:
-        offsets = self._run.feed.offsets_at_expiry
+    def _iter_deleted(self, first_offsets: Mapping[Partition, int]) -> Iterator[Place]:
         for (name, index), records in self._run.feed.deleted.items():
             for record in records:
-                if offsets is not None and record.offset >= offsets.get((name, index), 0):
+                if record.offset >= first_offsets.get((name, index), 0):
                     yield self._run.workspace.restore(name), index, record.offset
 
     def _remove_bad_records(self, name: str, log: TopicLog) -> TopicLog:

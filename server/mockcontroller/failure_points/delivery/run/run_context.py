@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from mockcontroller.failure_points.delivery.model.situations import Arrival
+from mockcontroller.failure_points.delivery.model.arrival import Arrival
 from mockcontroller.failure_points.delivery.run.input_feed import InputFeed
 from mockcontroller.failure_points.delivery.subject.caller import Caller
 

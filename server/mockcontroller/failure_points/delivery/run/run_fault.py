@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Protocol
 if TYPE_CHECKING:
     import trio
 
+    from mockcontroller.failure_points.delivery.model.arrival import Arrival
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-    from mockcontroller.failure_points.delivery.model.situations import Arrival
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.run.run_state import Trigger
 

@@ -46,6 +46,7 @@ class RunState:
         self._traffic = traffic
         self._has_input = False
         self._expects_further_input = expects_further_input
+        self._has_further_input = False
         self._processes: list[ApplicationProcess] = []
         self._attempts: list[Attempt] = []
         self._interventions: list[Intervention] = []
@@ -71,6 +72,11 @@ class RunState:
         """Whether the further input is yet to be written."""
         return self._expects_further_input
 
+    @property
+    def has_further_input(self) -> bool:
+        """Whether the further input has been written."""
+        return self._has_further_input
+
     def record_input(self) -> None:
         """Note that the input is in its topics."""
         self._has_input = True
@@ -78,6 +84,7 @@ class RunState:
     def record_further_input(self) -> None:
         """Note that the further input is being written, which happens only once."""
         self._expects_further_input = False
+        self._has_further_input = True
 
     # The processes
 

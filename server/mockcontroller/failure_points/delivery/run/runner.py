@@ -14,7 +14,7 @@ import trio
 from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.delivery.kafka.coordinators import prepare_coordinators
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S, DirectClient
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.dependencies.endpoints import forbid_connections, open_endpoints
 from mockcontroller.failure_points.delivery.run.input_start import find_polled_topics, find_skipped_topics

@@ -76,7 +76,7 @@ class Application:
         if self.outputs.keyed_sources or self.outputs.is_undecided or self.settings.has_keyed_lines:
             return
         requirement = f"requires {OUTPUT_TOPIC} or --output-topic"
-        if self.settings.compare != "record":
+        if self.settings.needs_keys:
             raise OptionError(f"--compare: {requirement}; to compare a part of a line, use --compare-pattern")
         if self.settings.ordered:
             raise OptionError(f"--ordered: {requirement}, since a line has no key")

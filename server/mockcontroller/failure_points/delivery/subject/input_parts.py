@@ -8,8 +8,8 @@ from collections.abc import Iterator, Sequence
 from fractions import Fraction
 from itertools import count, cycle, pairwise
 
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, PARTS_BEFORE_POINT, UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.model.parts import decode_text
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, PARTS_BEFORE_POINT, UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
 
 Parts = list[list[InputRecord]]

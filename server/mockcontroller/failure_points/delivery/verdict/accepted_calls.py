@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Entry, Input, Ledger, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples
-from mockcontroller.failure_points.delivery.model.parts import read_part
+from mockcontroller.failure_points.delivery.model.parts import list_parts
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 
 if TYPE_CHECKING:
@@ -49,14 +49,14 @@ def find_tracing_gap(baseline: Baseline) -> str | None:
     if ambiguous := [call.entry for call in calls if _shares_id(call, baseline)]:
         return f"an input record has the id of {_format(ambiguous)}"
     for source, entries in baseline.first.outputs.items():
-        if unmarked := [entry for entry in entries if not traces.indexes[source].find_marks(entry)]:
-            return f"no input can be traced to the output {_format(unmarked)}"
+        if without_id := [entry for entry in entries if not traces.likely_indexes[source].find_ids(entry)]:
+            return f"no input can be traced to the output {_format(without_id)}"
     return None
 
 
 def _shares_id(call: Input, baseline: Baseline) -> bool:
     for source, link in baseline.call_links.items():
-        inputs = baseline.traces.indexes[source].list_inputs(read_part(call.entry, link.input_path))
+        inputs = baseline.traces.likely_indexes[source].list_inputs(list_parts(call.entry, link.input_path))
         if any(record.topic != ACCEPTED_CALLS for record in inputs):
             return True
     return False
@@ -65,7 +65,7 @@ def _shares_id(call: Input, baseline: Baseline) -> bool:
 def _read_id(call: Input, baseline: Baseline) -> object:
     """Return the parts of a line that the outputs repeat. The rest may vary, as a time does."""
     links = filter(None, (baseline.call_links.get(source) for source in baseline.outputs.sources))
-    return tuple(frozenset(read_part(call.entry, link.input_path)) for link in links)
+    return tuple(frozenset(list_parts(call.entry, link.input_path)) for link in links)
 
 
 def _format(entries: list[Entry]) -> str:

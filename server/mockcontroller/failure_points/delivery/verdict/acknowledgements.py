@@ -66,6 +66,10 @@ class Account:
         cleaned = [record.entry for record in self.select(RecordState.CLEANED) if record.write.topic == topic]
         return sorted([*log.entries, *cleaned], key=lambda entry: entry.position)
 
+    def list_sent(self, topic: str) -> list[Entry]:
+        """Return all records that the application has sent to a topic, whether or not they are stored."""
+        return [entry for write in self.ledger.writes if write.topic == topic for entry in write.entries]
+
     def list_abandoned(self, topic: str) -> list[Entry]:
         """Return the records that a process has sent to a topic without an acknowledgement, before it exited with 0."""
         succeeded = {index for index, attempt in enumerate(self.ledger.attempts) if attempt.result.exit == 0}

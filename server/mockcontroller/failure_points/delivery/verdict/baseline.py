@@ -4,25 +4,27 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Callable
 from dataclasses import replace
-from functools import cached_property
+from functools import cache, cached_property
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.delivery.model.calls import CallProfile, build_profile
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger
-from mockcontroller.failure_points.delivery.model.links import Link, find_link
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex
+from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger, count_texts
+from mockcontroller.failure_points.delivery.model.links import Link, find_link, is_contradicted
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT, LINES
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT, LINES, Outputs
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
 from mockcontroller.failure_points.delivery.verdict.last_values import (
     compare_last_values,
     have_equal_last_values,
     list_last_values,
 )
 from mockcontroller.failure_points.delivery.verdict.output_choice import choose_outputs
-from mockcontroller.failure_points.delivery.verdict.traces import Route, Traces
+from mockcontroller.failure_points.delivery.verdict.traces import Route, Traces, keep_if_certain
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
@@ -41,7 +43,9 @@ class Baseline:
         self.has_named_topics = bool(first.outputs.topics)
         self.outputs = first.outputs
         if self.outputs.is_undecided:
-            self.outputs, self.varying_topics = choose_outputs(Account(first), Account(second), settings)
+            self.outputs, self.varying_topics = choose_outputs(
+                first, second, settings, _build_agreement(first, second, settings)
+            )
         self.ledgers = (replace(first, outputs=self.outputs), replace(second, outputs=self.outputs))
         self.first, self.second = map(Account, self.ledgers)
         self.has_output_topic = bool(self.outputs.topics)
@@ -87,15 +91,39 @@ class Baseline:
 
     @cached_property
     def links(self) -> dict[str, Link | None]:
-        """The link of each output and other written topic. A last value results from many inputs, so it has none.
+        """The link of each output and of each other written topic."""
+        return {source: self._find_link(source) for source in [*self.outputs.sources, *self.first.ledger.other_topics]}
 
-        The outputs are those of one run and the inputs those of the other, since a mark must be the same in each run.
-        """
+    def _find_link(self, source: str) -> Link | None:
+        """Return the link between the inputs of one run and an output of the other, since an id must be in each run."""
+        if self._compares_last(source):
+            # A last value results from many inputs.
+            return None
         inputs = [record for record in self.second.ledger.input_records if record.topic in self.work_topics]
-        return {
-            source: None if self._compares_last(source) else find_link(inputs, self.first.list_entries(source))
-            for source in [*self.outputs.sources, *self.first.ledger.other_topics]
-        }
+        first = self.first.list_entries(source)
+        second = self.second.list_entries(source)
+        link = find_link(inputs, first)
+        if link is None:
+            return None
+        if not link.is_certain:
+            return None if is_contradicted(link, inputs, first) else link
+        has_same_records = Counter(entry.content for entry in first) == Counter(entry.content for entry in second)
+        if has_same_records or count_texts(first) != count_texts(second):
+            return link
+        # The same texts may have other ids in each run, if the user compares only a part, such as a count.
+        index = InputIndex(link, inputs)
+        first_ids, second_ids = (
+            Counter((entry.text, index.find_ids(entry)) for entry in entries) for entries in (first, second)
+        )
+        return link._replace(is_certain=first_ids == second_ids)
+
+    def is_traced(self, source: str) -> bool:
+        """Return whether an output has a certain link."""
+        return self.traces.indexes[source].has_link
+
+    def list_untraced_outputs(self) -> list[str]:
+        """Return the judged outputs that have records, and no certain link."""
+        return [source for source, entries in self.first.outputs.items() if entries and not self.is_traced(source)]
 
     @cached_property
     def call_links(self) -> dict[str, Link]:
@@ -132,11 +160,10 @@ class Baseline:
         first, second = self.ledgers
         if set(first.groups).isdisjoint(second.groups) or not any(map(first.is_committed, first.inputs)):
             return set()
-        are_links_certain = all(self.traces.indexes[source].is_certain for source in self.outputs.sources)
-        if self.inputs_without_output and not are_links_certain:
-            # A match by chance may have named the wrong ones.
-            return set(self.list_uncommitted(first))
-        delivered = self.traces.routes.keys() - self.inputs_without_output
+        # An uncertain link may show an output for the wrong input.
+        links = {source: keep_if_certain(link) for source, link in self.links.items()}
+        traces = Traces(links, self.call_links, self.list_work(first), self.first.outputs)
+        delivered = traces.routes.keys() - set(traces.list_without_output(set(traces.routes.values())))
         return set(self.list_uncommitted(first)) - delivered
 
     @cached_property
@@ -163,16 +190,17 @@ class Baseline:
         """The number of compared records and lines."""
         return sum(map(self.count_records, self.outputs.sources))
 
-    def compare(self, account: Account) -> dict[str, OutputDifference]:
-        """Return how each output of a run differs from that of the first."""
-        return {
-            source: self._compare(source, account.outputs[source], expected, account.ledger)
-            for source, expected in self.first.outputs.items()
-        }
+    def compare_texts(self, source: str, account: Account) -> OutputDifference:
+        """Return how the texts of a run's output differ from those of the first run."""
+        actual = account.outputs[source]
+        expected = self.first.outputs[source]
+        if self._compares_last(source):
+            return compare_last_values(actual, expected, has_refetched=account.ledger.has_refetched)
+        return OutputDifference.of(actual, expected)
 
     def differs_only_in_earlier_values(self, account: Account) -> bool:
         """Whether ``--compare last`` would find no difference in a run that differs."""
-        sources = [source for source, difference in self.compare(account).items() if any(difference)]
+        sources = [source for source in self.outputs.sources if any(self.compare_texts(source, account))]
         pairs = [(self.first.outputs[source], account.outputs[source]) for source in sources]
         # The requests to one path share a key, but the last does not replace the others.
         return bool(pairs) and HTTP_OUTPUT not in sources and all(have_equal_last_values(*pair) for pair in pairs)
@@ -180,9 +208,19 @@ class Baseline:
     def _compares_last(self, source: str) -> bool:
         return self.settings.has_keyed_lines if source == LINES else self.settings.compares_last
 
-    def _compare(
-        self, source: str, actual: Sequence[Entry], expected: Sequence[Entry], ledger: Ledger
-    ) -> OutputDifference:
-        if self._compares_last(source):
-            return compare_last_values(actual, expected, has_refetched=ledger.has_refetched)
-        return OutputDifference.of(actual, expected)
+
+def _build_agreement(first: Ledger, second: Ledger, settings: DeliverySettings) -> Callable[[str], bool]:
+    """Return a function that tells whether two runs agree on a written topic, as they must on a judged one."""
+    outputs = Outputs(sorted({*first.other_topics, *second.other_topics}))
+    baseline = Baseline(replace(first, outputs=outputs), replace(second, outputs=outputs), settings)
+    compare_second = cache(lambda: ComparedRun(baseline.second, baseline))
+
+    def agree_on(topic: str) -> bool:
+        expected = baseline.first.outputs[topic]
+        if settings.compares_last:
+            return have_equal_last_values(expected, baseline.second.outputs[topic])
+        if not expected or (settings.compares_ids and not baseline.is_traced(topic)):
+            return False
+        return not any(baseline.compare_texts(topic, baseline.second)) or compare_second().compare(topic).is_equal
+
+    return agree_on

@@ -9,15 +9,26 @@ import re
 from collections import defaultdict
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.model.output import NUMBER, mask_numbers
+
 if TYPE_CHECKING:
+    from mockcontroller.failure_points.cases.points import Case
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 _CLIENT_LOG_LINE = re.compile(r"%[0-7]\|[0-9.]+\|[A-Z]+\|.*")
 """librdkafka prints these by itself, also in an application that never learns of the error."""
 _TIME = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?\b")
-_NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|\b\w*[0-9]\w*(?:\.[0-9]+)?", re.ASCII)
-"""This includes a UUID, and any other id with a digit."""
+
+
+def is_default_rejection(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
+    """Return whether a default case has rejected a write of an application without input.
+
+    The caller of such an application may handle whatever follows. Naming the case in ``--faults`` makes it wrong.
+    """
+    rejects_write = any(injection.is_fatal_error and injection.point.api == "Produce" for injection in case)
+    is_default = baseline.settings.named_faults is None
+    return is_default and rejects_write and ledger.has_failed_write and not baseline.has_input
 
 
 def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
@@ -36,11 +47,6 @@ def list_new_lines(output: str, baseline: Baseline) -> list[str]:
     return [line for line in lines if mask_numbers(_TIME.sub("", line)) not in usual_forms]
 
 
-def mask_numbers(text: str) -> str:
-    """Return the form of a text, in which each number and id is 0."""
-    return _NUMBER.sub("0", text)
-
-
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
     """Whether it has printed anything unusual. A time is usual, and so is a number that varies without faults too."""
     first, second = map(_read_numbers, baseline.ledgers)
@@ -57,6 +63,6 @@ def _read_numbers(ledger: Ledger) -> dict[tuple[str, int], set[str]]:
     output = _TIME.sub("", _CLIENT_LOG_LINE.sub("", output))
     for line in filter(str.strip, output.splitlines()):
         form = mask_numbers(line)
-        for place, number in enumerate(["", *_NUMBER.findall(line)]):
+        for place, number in enumerate(["", *NUMBER.findall(line)]):
             numbers[form, place].add(number)
     return numbers

@@ -1,40 +1,56 @@
-"""Recognizes the records that went to another topic after a failed write.
+"""Recognizes the records that went to another topic after a failed write or a bad record.
 
 A dead letter must contain the record that was to be written, or its input. A mere error message restores nothing.
 """
 
 from __future__ import annotations
 
+import enum
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from mockcontroller.failure_points.delivery.model.ledger import count_texts
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.model.ledger import Entry
+    from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
     from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
+    from mockcontroller.failure_points.delivery.verdict.differences import MissingRecord
+
+
+class LetterKind(enum.IntEnum):
+    """How far a dead letter restores its record. The best kind comes first."""
+
+    FINAL = enum.auto()
+    PENDING = enum.auto()
+    """The application reads the topic of the letter, as for a retry, and has not committed the letter."""
+    DOUBTFUL = enum.auto()
+    """The match may be chance. Or the application has consumed the letter, and may have dropped a retry."""
 
 
 class DeadLetter(NamedTuple):
-    """A record that has a value. It is not certain if that may be chance, or if the application has consumed it."""
+    """A record that contains the value of another record."""
 
     topic: str
     entry: Entry
-    is_certain: bool
+    kind: LetterKind
 
 
 class DeadLetters:
-    """What some ``topics`` of a run have gained over those of a run without faults."""
+    """The records that some ``topics`` of a run have gained over those of a run without faults."""
 
     def __init__(self, account: Account, baseline: Baseline, topics: Collection[str]) -> None:
         build_search = partial(ValueSearch, has_default_input=baseline.settings.input is None)
         self._gains: dict[str, ValueSearch] = {}
         self._usual: dict[str, ValueSearch] = {}
         self._committed = account.ledger.committed
+        self._read_topics = {*account.ledger.fetched, *baseline.first.ledger.fetched}
         self._found: dict[bytes, list[DeadLetter]] = {}
-        has_failure = account.ledger.has_failed_write or account.ledger.situation.arrival.has_bad_records
+        has_failure = account.ledger.has_failed_write or bool(account.ledger.input_log.bad_keys)
         for topic in topics if has_failure else ():
             entries = account.list_entries(topic)
             usual_entries = baseline.first.list_entries(topic)
@@ -47,11 +63,11 @@ class DeadLetters:
         """The topics that have new records, after a failed write or a bad record."""
 
     def find(self, value: bytes | None) -> list[DeadLetter]:
-        """Return the dead letters that have a value, the certain ones first."""
+        """Return the dead letters that contain a value, the best ones first."""
         if not value:
             return []
         if value not in self._found:
-            self._found[value] = sorted(self._search(value), key=lambda letter: not letter.is_certain)
+            self._found[value] = sorted(self._search(value), key=lambda letter: letter.kind)
         return self._found[value]
 
     def _search(self, value: bytes) -> Iterator[DeadLetter]:
@@ -59,6 +75,77 @@ class DeadLetters:
             # An audit topic has the value in any case, and nobody looks there for failures.
             if not self._usual[topic].contains(value):
                 for entry, is_certain in gains.find(value):
-                    # It may have dropped a retry, or only have logged a final dead letter.
-                    is_consumed = entry.position in self._committed.get(topic, ())
-                    yield DeadLetter(topic, entry, is_certain and not is_consumed)
+                    yield DeadLetter(topic, entry, self._find_kind(topic, entry) if is_certain else LetterKind.DOUBTFUL)
+
+    def _find_kind(self, topic: str, entry: Entry) -> LetterKind:
+        if entry.position in self._committed.get(topic, ()):
+            return LetterKind.DOUBTFUL
+        return LetterKind.PENDING if topic in self._read_topics else LetterKind.FINAL
+
+
+class LetterClaims:
+    """Assigns dead letters to the inputs and the missing records of a run.
+
+    A letter restores a value only once for each output, so that two equal inputs need two letters.
+    """
+
+    def __init__(self, run: ComparedRun, dead_letters: DeadLetters) -> None:
+        self._run = run
+        self._dead_letters = dead_letters
+        self._input_values = {record.entry.value for record in run.ledger.inputs}
+        self._claim_counts: Counter[object] = Counter()
+        self._by_input: dict[tuple[Input, str], DeadLetter | None] = {}
+        self._by_record: dict[MissingRecord, DeadLetter | None] = {}
+        self._values: dict[str, dict[object, list[bytes | None]]] = {}
+
+    def find_for_input(self, record: Input, source: str) -> DeadLetter | None:
+        """Return the letter that can restore the records of an input in one output."""
+        if (record, source) not in self._by_input:
+            self._by_input[record, source] = self._claim(record.entry.value, source)
+        return self._by_input[record, source]
+
+    def find_for_record(self, record: MissingRecord) -> DeadLetter | None:
+        """Return the letter that has the known input of a missing record, or else the record's own value."""
+        if not self._dead_letters.topics:
+            return None
+        if record not in self._by_record:
+            letter = None if record.origin is None else self.find_for_input(record.origin, record.source)
+            self._by_record[record] = letter or self._find_own_value(record)
+        return self._by_record[record]
+
+    def _find_own_value(self, record: MissingRecord) -> DeadLetter | None:
+        if record.source not in self._values:
+            self._values[record.source] = self._collect_values(record.source)
+        values = self._values[record.source]
+        for value in dict.fromkeys([*values[record.text], *values[record.ids]]):
+            if value in self._input_values:
+                # The letter may be that of another input, which equals this record.
+                letter = self._claim(value, record.source)
+                letter = letter and letter._replace(kind=LetterKind.DOUBTFUL)
+            else:
+                # The letter of a batch restores each of its inputs.
+                letter = self._claim(value, record.source, record.ids)
+            if letter:
+                return letter
+        return None
+
+    def _collect_values(self, source: str) -> dict[object, list[bytes | None]]:
+        """Return the values that the records of an output may have had, by their texts and by their ids.
+
+        The writes of this run count too, since a value may vary outside its compared text, or be regrouped.
+        """
+        expected = self._run.baseline.first.list_entries(source)
+        usual_texts = count_texts(expected)
+        values: dict[object, list[bytes | None]] = defaultdict(list)
+        for entry in [*expected, *self._run.account.list_sent(source)]:
+            values[entry.text].append(entry.value)
+            if entry.text not in usual_texts:
+                for text in self._run.traces.indexes[source].find_ids(entry):
+                    values[frozenset([text])].append(entry.value)
+        return values
+
+    def _claim(self, value: bytes | None, source: str, ids: frozenset[str] = frozenset()) -> DeadLetter | None:
+        letters = [letter for letter in self._dead_letters.find(value) if letter.topic != source]
+        position = self._claim_counts[source, value, ids]
+        self._claim_counts[source, value, ids] += 1
+        return letters[position] if position < len(letters) else None

@@ -10,8 +10,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex
 from mockcontroller.failure_points.delivery.model.ledger import Entry
-from mockcontroller.failure_points.delivery.model.output import shorten
+from mockcontroller.failure_points.delivery.model.output import quote_text, shorten
 
 
 def check_order_is_comparable(*topics: tuple[Sequence[Entry], Sequence[Entry]]) -> None:
@@ -45,6 +46,11 @@ def describe_order_changes(actual: Sequence[Entry], expected: Sequence[Entry]) -
     for key, (expected_sequence,) in _list_sequences(expected).items():
         if change := _find_change(actual_sequences.get(key, []), expected_sequence):
             yield change
+
+
+def split_by_id(entries: Sequence[Entry], index: InputIndex) -> list[Entry]:
+    """Return a record for each id in these records, so that the order can be compared after a regrouping."""
+    return [entry._replace(text=quote_text(mention.id)) for entry in entries for mention in index.list_mentions(entry)]
 
 
 def _find_change(sequences: list[list[str]], expected: list[str]) -> str | None:

@@ -1,72 +1,103 @@
-"""Finds what the topics beside the output lack.
+"""Finds the records that are missing from the written topics that are not judged.
 
-Such a topic may hold statistics or state, which a restart changes. So only a record that the application tried to
-write, before it reported success, is judged there.
+Such a topic may hold statistics or state, which a restart changes. So a run must deliver only the *abandoned* records
+there: those that the application has tried to write, before it reported success.
 """
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Ledger, WriteState, count_texts
-from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account, RecordState
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, WriteState, count_texts
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
+from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
+    from mockcontroller.failure_points.delivery.verdict.differences import MissingRecord
 
 
 class Shortfall(NamedTuple):
     """What one topic lacks, of the records that both runs without faults have there."""
 
-    abandoned: Counter[str]
+    missing: Sequence[MissingRecord]
     has_unexplained: bool
-    """Whether it lacks other records too."""
+    """Whether the topic lacks any record that was not abandoned, or that only this run has sent."""
 
 
-def find_shortfalls(account: Account, baseline: Baseline) -> dict[str, Shortfall]:
+def find_shortfalls(run: ComparedRun) -> dict[str, Shortfall]:
     """Return the shortfall of each topic in which a missing record means anything."""
-    return {topic: _find_shortfall(topic, account, baseline) for topic in _list_comparable_topics(account, baseline)}
+    shortfalls = {}
+    for topic in _list_comparable_topics(run):
+        by_ids = _compare_ids(topic, run)
+        first_number = max((record.number + 1 for record in by_ids.missing), default=0)
+        by_texts = _compare_texts(topic, run, first_number)
+        has_unexplained = by_ids.has_unexplained or by_texts.has_unexplained
+        shortfalls[topic] = Shortfall([*by_ids.missing, *by_texts.missing], has_unexplained)
+    return shortfalls
 
 
-def list_inputs_without_side_output(account: Account, baseline: Baseline) -> Iterator[Input]:
-    """Yield the inputs that such a topic lacks, although it certainly has them in both runs without faults."""
-    for topic in _list_comparable_topics(account, baseline):
-        index = baseline.traces.indexes[topic]
-        if index.is_certain and not is_state_topic(topic):
-            runs = (baseline.first, baseline.second, account)
-            first, second, actual = (set(index.find_origins(*run.list_entries(topic))) for run in runs)
-            absent = (first & second) - actual
-            yield from (record for record in baseline.first.ledger.inputs if record in absent)
-
-
-def _list_comparable_topics(account: Account, baseline: Baseline) -> list[str]:
-    purged_topics = {record.write.topic for record in account.select(RecordState.DELETED)}
-    topics = [topic for topic in baseline.first.ledger.other_topics if topic not in purged_topics]
-    if baseline.settings.compares_last:
+def _list_comparable_topics(run: ComparedRun) -> list[str]:
+    purged_topics = {record.write.topic for record in run.account.select(RecordState.DELETED)}
+    topics = [topic for topic in run.baseline.first.ledger.other_topics if topic not in purged_topics]
+    if run.baseline.settings.compares_last:
         # A changelog has the intermediate values, which differ between runs.
         topics = [topic for topic in topics if not is_state_topic(topic)]
     return topics
 
 
-def _find_shortfall(topic: str, account: Account, baseline: Baseline) -> Shortfall:
-    entries = account.list_entries(topic)
-    first = baseline.first.list_entries(topic)
-    second = baseline.second.list_entries(topic)
+def _compare_ids(topic: str, run: ComparedRun) -> Shortfall:
+    """Return the shortfall among the records that have an id."""
+    index = run.traces.indexes[topic]
+    if not index.has_link:
+        return Shortfall([], has_unexplained=False)
+    first = run.baseline.first.list_entries(topic)
+    second = run.baseline.second.list_entries(topic)
+    actual = run.account.list_entries(topic)
+    usual = compare_ids(topic, second, first, index, IdTerms(allows_any_words=True))
+    terms = run.build_terms(topic, ignores_texts=bool(usual.unexpected))._replace(allows_any_words=True)
+    comparison = compare_ids(topic, actual, first, index, terms)
+    varying_ids = {text for record in usual.missing for text in record.ids}
+    abandoned_ids = index.find_ids(*run.account.list_abandoned(topic))
+    missing = [
+        record._replace(is_required=record.ids <= abandoned_ids)
+        for record in comparison.missing
+        if record.ids.isdisjoint(varying_ids)
+    ]
+    missing_ids = {text for record in missing for text in record.ids}
+    has_other_loss = not abandoned_ids <= missing_ids | index.find_ids(*actual)
+    has_replacement = any(change.is_replacement for change in comparison.changes)
+    return Shortfall(missing, has_other_loss or has_replacement or not all(record.is_required for record in missing))
+
+
+def _compare_texts(topic: str, run: ComparedRun, first_number: int) -> Shortfall:
+    """Return the shortfall among the records that have no id."""
+    index = run.traces.indexes[topic]
+
+    def select(entries: Sequence[Entry]) -> list[Entry]:
+        return [entry for entry in entries if not index.list_mentions(entry)]
+
+    entries = select(run.account.list_entries(topic))
+    first = select(run.baseline.first.list_entries(topic))
+    second = select(run.baseline.second.list_entries(topic))
     missing = (count_texts(first) & count_texts(second)) - count_texts(entries)
     missing_count = max(missing.total(), min(len(first), len(second)) - len(entries))
-    abandoned = count_texts(account.list_abandoned(topic))
+    abandoned = count_texts(select(run.account.list_abandoned(topic)))
     # After an aborted transaction, an application writes other records in place of the abandoned ones.
-    unstored = set() if "EndTxn" in account.ledger.apis else abandoned.keys() - count_texts(entries).keys()
+    unstored = set() if "EndTxn" in run.ledger.apis else abandoned.keys() - count_texts(entries).keys()
     if len(first) == len(second):
         # Where the content varies between runs, as with a time, the number still shows that records are missing.
         missing.update(sorted(unstored - missing.keys())[: missing_count - missing.total()])
-    if baseline.settings.compares_last:
-        abandoned -= count_texts(_list_replaced(topic, account.ledger))
+    if run.baseline.settings.compares_last:
+        abandoned -= count_texts(_list_replaced(topic, run.ledger))
     abandoned &= missing
-    return Shortfall(abandoned, missing_count > abandoned.total() or not unstored <= missing.keys())
+
+    required = run.build_missing_records(topic, abandoned, first_number)
+    others = run.build_missing_records(topic, missing - abandoned, first_number + len(required))
+    records = [*required, *(record._replace(is_required=False) for record in others)]
+    return Shortfall(records, missing_count > abandoned.total() or not unstored <= missing.keys())
 
 
 def _list_replaced(topic: str, ledger: Ledger) -> Iterator[Entry]:

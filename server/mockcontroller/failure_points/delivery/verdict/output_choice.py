@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Ledger
-from mockcontroller.failure_points.delivery.model.output import OutputDifference
 from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.verdict.last_values import have_equal_last_values
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 
 _STATE_TOPIC = re.compile(r"-(changelog|repartition)$|^(changelog|repartition)__")
 """The internal topics of Kafka Streams and Quix Streams. Their content depends on the times of flushes and purges."""
@@ -25,20 +23,22 @@ class OutputChoice(NamedTuple):
     varying_topics: list[str]
 
 
-def choose_outputs(first: Account, second: Account, settings: DeliverySettings) -> OutputChoice:
-    """Choose the written topics on which two runs without faults agree.
+def choose_outputs(
+    first: Ledger, second: Ledger, settings: DeliverySettings, agree_on: Callable[[str], bool]
+) -> OutputChoice:
+    """Choose the written topics that two runs without faults ``agree_on``.
 
     A topic between two stages cannot stand in for the final ones. So if no final topic agrees, those are chosen
     anyway, and the check of the baseline tells the user how they differ.
     """
-    outputs = first.ledger.outputs._replace(is_undecided=False)
-    side_topics = list_side_topics(first.ledger) | list_side_topics(second.ledger)
-    written = sorted({*first.ledger.other_topics, *second.ledger.other_topics} - side_topics)
-    candidates = [topic for topic in written if _is_candidate(topic, first.ledger, settings)]
+    outputs = first.outputs._replace(is_undecided=False)
+    side_topics = list_side_topics(first) | list_side_topics(second)
+    written = sorted({*first.other_topics, *second.other_topics} - side_topics)
+    candidates = [topic for topic in written if _is_candidate(topic, first, settings)]
     if not candidates and not outputs.is_external:
         candidates = written
-    agreeing = [topic for topic in candidates if _agrees(topic, first, second, settings)]
-    final = [topic for topic in candidates if topic not in first.ledger.fetched] or candidates
+    agreeing = [topic for topic in candidates if agree_on(topic)]
+    final = [topic for topic in candidates if topic not in first.fetched] or candidates
     if not outputs.is_external and set(final).isdisjoint(agreeing):
         return OutputChoice(outputs._replace(topics=final), varying_topics=[])
     return OutputChoice(outputs._replace(topics=agreeing), [topic for topic in candidates if topic not in agreeing])
@@ -68,11 +68,3 @@ def _is_candidate(topic: str, ledger: Ledger, settings: DeliverySettings) -> boo
         return False
     # Before the aggregation, the last value of a key depends on how the input's partitions interleave.
     return not (settings.compares_last and topic in ledger.fetched)
-
-
-def _agrees(topic: str, first: Account, second: Account, settings: DeliverySettings) -> bool:
-    expected = first.list_entries(topic)
-    actual = second.list_entries(topic)
-    if settings.compares_last:
-        return have_equal_last_values(expected, actual)
-    return bool(expected) and not any(OutputDifference.of(actual, expected))

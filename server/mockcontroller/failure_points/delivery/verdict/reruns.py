@@ -5,6 +5,7 @@ A record is lost only if a restart would not deliver it, since the runner and no
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
@@ -13,7 +14,7 @@ from mockcontroller.failure_points.delivery.verdict.acknowledgements import Acco
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
 from mockcontroller.failure_points.delivery.verdict.judge import has_endless_fault
-from mockcontroller.failure_points.delivery.verdict.situation_risks import find_situation_risk, only_retries_bad_records
+from mockcontroller.failure_points.delivery.verdict.stops import only_retries_bad_records
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -22,23 +23,26 @@ if TYPE_CHECKING:
 
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     """Whether only a further run can show if records are lost: some are missing, or a service has stalled."""
-    if ledger.situation.arrival.is_staged:
-        findings = compare_with_baseline(Account(ledger), baseline)
-        if find_situation_risk(ledger, findings, baseline) or only_retries_bad_records(ledger, findings):
-            return False
+    findings = compare_with_baseline(Account(ledger), baseline)
+    if (findings.interruption and not findings.has_uncovered_record) or only_retries_bad_records(
+        ledger, findings.fates
+    ):
+        return False
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
         return True
     exit_code = ledger.result.exit
     is_wrong_already = exit_code is None or (exit_code != 0 and not has_endless_fault(case, ledger))
     if is_wrong_already or (exit_code == 0 and _has_had_its_restart(ledger, baseline)):
         return False
-    findings = compare_with_baseline(Account(ledger), baseline)
-    return bool(findings.difference.lost) or (baseline.is_backlog_unusual(ledger) and bool(findings.fates.missing))
+    # A restart may also complete a total, or replace a provisional record.
+    has_other_texts = findings.has_uncovered_record or findings.has_replaced_record
+    has_unusual_backlog = baseline.is_backlog_unusual(ledger) and findings.fates.lacks_required_record
+    return bool(findings.difference.lost) or has_other_texts or has_unusual_backlog
 
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
     """Whether its last process was such a restart already, and has left nothing to another."""
-    if ledger.situation.has_second_instance:
+    if ledger.second_instance is not None:
         return False
     has_had_time = ledger.stop.has_awaited_retry if ledger.stop is not None else not baseline.settings.service
     has_unread_topic = not baseline.first.ledger.fetched.keys() <= ledger.logs.keys()
@@ -68,15 +72,24 @@ def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
     after = Account(ledger)
     rewritten = set()
     for source in baseline.links:
-        added = count_texts(after.list_entries(source)) - count_texts(before.list_entries(source))
-        usual = count_texts(baseline.first.list_entries(source))
-        is_repeatable = usual == count_texts(baseline.second.list_entries(source))
-        record_count = baseline.count_records(source)
+        added = _count_results(after, source, baseline) - _count_results(before, source, baseline)
+        usual = _count_results(baseline.first, source, baseline)
+        is_repeatable = usual == _count_results(baseline.second, source, baseline)
+        record_count = usual.total() if baseline.is_traced(source) else baseline.count_records(source)
         # A job that sends one page in each run adds as many records, but mostly other ones.
         is_new_work = is_repeatable and 2 * (added & usual).total() <= record_count
         if added.total() >= record_count and not is_new_work:
             rewritten.add(source)
     return rewritten
+
+
+def _count_results(account: Account, source: str, baseline: Baseline) -> Counter[str]:
+    """Return the ids in an output, and the texts of its records that have no id."""
+    entries = account.list_entries(source)
+    index = baseline.traces.indexes[source]
+    results = count_texts(entry for entry in entries if not index.list_mentions(entry))
+    results.update(mention.id for entry in entries for mention in index.list_mentions(entry))
+    return results
 
 
 def may_skip_records(ledger: Ledger) -> bool:

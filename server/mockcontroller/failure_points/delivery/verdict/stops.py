@@ -1,33 +1,42 @@
-"""Recognizes a service that has stopped in a situation in which stopping is only a risk."""
+"""Recognizes a service that has stopped at a bad record or an expired offset.
+
+Such a stop is only a risk. A user may prefer it to skipping records, provided that the stop raises an alert.
+"""
 
 from __future__ import annotations
 
 import re
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.cases.risks import RiskCode
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.verdict.callers import list_new_lines
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.differences import MissingRecord
+    from mockcontroller.failure_points.delivery.verdict.fates import Fates
 
 _ERROR_WORDS = re.compile(r"error|exception|fatal|panic|out.?of.?range", re.IGNORECASE)
 
 
-def has_tolerable_stop(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether it has stopped at a bad record, or loudly at an expired offset."""
-    arrival = ledger.situation.arrival
-    if arrival.has_bad_records:
-        return _has_stopped(ledger)
-    if not arrival.has_expiry or not ledger.all_triggered or not _has_stopped(ledger):
-        return False
+def find_stop_risk(ledger: Ledger, baseline: Baseline) -> RiskCode | None:
+    """Return the risk of a service that has stopped at a bad record, or with an error at an expired offset."""
+    if not _has_stopped(ledger):
+        return None
+    if ledger.input_log.bad_keys:
+        return RiskCode.BAD_RECORD
+    if not ledger.input_log.deleted or not ledger.all_triggered:
+        return None
     # A client also logs a reset that has succeeded.
     has_reset = len(ledger.fetched_inputs) >= len(baseline.first.ledger.fetched_inputs)
-    return bool(ledger.result.exit) or (not has_reset and find_new_error(ledger, baseline) is not None)
+    has_reported = bool(ledger.result.exit) or (not has_reset and find_new_error(ledger, baseline) is not None)
+    return RiskCode.EXPIRED_OFFSET if has_reported else None
 
 
 def find_new_error(ledger: Ledger, baseline: Baseline) -> str | None:
-    """Return the first line about an error that the last process has printed, and no run without faults."""
+    """Return the first line about an error that the last process has printed, and no run without faults has."""
     return next(filter(_ERROR_WORDS.search, list_new_lines(ledger.result.output, baseline)), None)
 
 
@@ -38,9 +47,48 @@ def _has_stopped(ledger: Ledger) -> bool:
     return ledger.stop.reason is StopReason.STALLED
 
 
+def only_retries_bad_records(ledger: Ledger, fates: Fates) -> bool:
+    """Return whether a service that does not come to rest has delivered and committed all other records."""
+    has_stalled = ledger.stop is not None and ledger.stop.reason is StopReason.STALLED
+    has_work_left = fates.lacks_required_record or ledger.input_log.has_uncommitted_bad_record
+    return bool(ledger.input_log.bad_keys) and has_stalled and not has_work_left
+
+
+def may_hold_committed_record(record: MissingRecord, ledger: Ledger, baseline: Baseline) -> bool:
+    """Return whether a committed input may still wait somewhere in a service that has stopped at a bad record.
+
+    A simple consumer has finished with each input that it has committed, so the output of such an input is lost. But
+    an input can wait behind a committed bad record in an inbox, in a topic between two stages, or for its partner in a
+    join. An output with fewer or more records than inputs may also just have other records after the stop.
+    """
+    read_topics = {topic for topic, positions in baseline.first.ledger.committed.items() if positions}
+    has_output_per_input = baseline.record_count == len(baseline.list_work(ledger))
+    has_inbox = not ledger.input_log.has_uncommitted_bad_record
+    has_stages = not read_topics <= baseline.work_topics
+    may_join = len(read_topics) > 1 and not has_output_per_input
+    return has_inbox or has_stages or may_join or not (record.origin or has_output_per_input)
+
+
+def has_stopped_without_offsets(records: Sequence[MissingRecord], ledger: Ledger) -> bool:
+    """Return whether these missing records of one output may wait behind a bad record, in a service without commits.
+
+    Such a service looks the same when it is done and when it is stuck. Only the output of each partition's last record
+    shows that the service has got past the bad records.
+    """
+    if not ledger.input_log.bad_keys or ledger.stop is None or ledger.stop.reason is not StopReason.QUIET:
+        return False
+    lost = {origin for record in records if (origin := record.origin) is not None}
+    last_records = {(record.topic, record.entry.partition): record for record in ledger.input_records}.values()
+    may_lack_last = not lost or not lost.isdisjoint(last_records)
+    return may_lack_last and not any(map(ledger.is_committed, lost))
+
+
 def is_stuck_at_gap(ledger: Ledger) -> bool:
-    """Whether its commits reach the first gap of a partition, and never pass one. A restart would repeat all after."""
-    if not ledger.situation.arrival.has_gaps or ledger.stop is None or ledger.stop.reason is not StopReason.UNCOMMITTED:
+    """Return whether the commits of a service reach the first gap in a partition's offsets, and never pass a gap.
+
+    Each restart of such a service would repeat all records after that gap.
+    """
+    if not ledger.input_log.has_markers or ledger.stop is None or ledger.stop.reason is not StopReason.UNCOMMITTED:
         return False
     committed = {(topic, *position) for topic in ledger.input_topics for position in ledger.committed.get(topic, ())}
     return bool(committed) and all(

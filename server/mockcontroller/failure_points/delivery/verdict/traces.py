@@ -5,17 +5,22 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.delivery.model.links import InputIndex, Link
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+    from mockcontroller.failure_points.delivery.model.links import Link
 
 Route = tuple[str, frozenset[str]]
-"""The topic of an input, and the outputs that have a record of it."""
+"""The topic of an input, and the outputs that have a record of that input."""
 
 
 class Traces:
-    """The route of each input that can be traced."""
+    """The indexes of a run's inputs, and the route of each input that can be traced.
+
+    ``indexes`` have only certain links, and a verdict depends on those alone. ``likely_indexes`` and ``routes`` also
+    follow the other links, so that a report can name an input that probably lacks its output.
+    """
 
     def __init__(
         self,
@@ -24,26 +29,18 @@ class Traces:
         inputs: Sequence[Input],
         outputs: Mapping[str, Sequence[Entry]],
     ) -> None:
-        self.indexes = {source: InputIndex(link, inputs, call_links.get(source)) for source, link in links.items()}
-        found: dict[str, set[Input]] = {}
-        has_unlinked_output = False
-        for source, entries in outputs.items():
-            index = self.indexes[source]
-            marks = list(map(index.find_marks, entries))
-            found[source] = set(index.list_inputs(set[str]().union(*marks)))
-            has_unlinked_output |= not all(marks)
-
-        marked = {record for index in self.indexes.values() for record in index.marked}
-        # The output of a join may repeat only one of its topics.
-        linked_topics = {record.topic for records in found.values() for record in records}
-        self.routes: dict[Input, Route] = {
-            record: (record.topic, frozenset(source for source, records in found.items() if record in records))
-            for record in inputs
-            if record.topic in linked_topics and (record in marked or not has_unlinked_output)
-        }
+        self.indexes: dict[str, InputIndex] = {}
+        self.likely_indexes: dict[str, InputIndex] = {}
+        for source, link in links.items():
+            call_link = call_links.get(source)
+            certain_link, certain_call_link = keep_if_certain(link), keep_if_certain(call_link)
+            self.indexes[source] = self.likely_indexes[source] = InputIndex(link, inputs, call_link)
+            if (certain_link, certain_call_link) != (link, call_link):
+                self.indexes[source] = InputIndex(certain_link, inputs, certain_call_link)
+        self.routes = self._find_routes(inputs, outputs)
 
     def has_output(self, record: Input) -> bool:
-        """Whether any output can be traced to an input."""
+        """Return whether any output can be traced to an input."""
         _, sources = self.routes.get(record, (record.topic, frozenset()))
         return bool(sources)
 
@@ -54,3 +51,25 @@ class Traces:
             for record, (topic, sources) in self.routes.items()
             if not sources or any(topic == usual_topic and sources < usual for usual_topic, usual in usual_routes)
         ]
+
+    def _find_routes(self, inputs: Sequence[Input], outputs: Mapping[str, Sequence[Entry]]) -> dict[Input, Route]:
+        found: dict[str, set[Input]] = {}
+        has_record_without_id = False
+        for source, entries in outputs.items():
+            index = self.likely_indexes[source]
+            found[source] = set(index.find_origins(*entries))
+            has_record_without_id |= not all(map(index.list_mentions, entries))
+
+        inputs_with_id = {record for index in self.likely_indexes.values() for record in index.ids}
+        # The output of a join may repeat only one of its topics.
+        linked_topics = {record.topic for records in found.values() for record in records}
+        return {
+            record: (record.topic, frozenset(source for source, records in found.items() if record in records))
+            for record in inputs
+            if record.topic in linked_topics and (record in inputs_with_id or not has_record_without_id)
+        }
+
+
+def keep_if_certain(link: Link | None) -> Link | None:
+    """Return a link if it is certain, and otherwise none."""
+    return link if link is not None and link.is_certain else None

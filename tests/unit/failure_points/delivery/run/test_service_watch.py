@@ -8,8 +8,8 @@ from unittest.mock import Mock
 import pytest
 import trio
 
+from mockcontroller.failure_points.delivery.model.arrival import Arrival
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
-from mockcontroller.failure_points.delivery.model.situations import Arrival
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from mockcontroller.failure_points.delivery.run.staging import Progress

@@ -9,7 +9,7 @@ from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import format_case
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.situations import SituationLog
+from mockcontroller.failure_points.delivery.model.input_log import InputLog
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.failure_points.modes import build_settings
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
@@ -38,7 +38,7 @@ def build_service(*, topics=(), is_fed=True, latest_remedy="offset 0 was committ
         topics=dict.fromkeys(topics, "x"),
         writes=[build_write("a")],
         has_setup=not is_fed,
-        situation=SituationLog(fed_topics=[INPUT_TOPIC] if is_fed else []),
+        input_log=InputLog(fed_topics=[INPUT_TOPIC] if is_fed else []),
         latest_remedy=latest_remedy,
     )
     run.logs[INPUT_TOPIC] = build_log("")._replace(

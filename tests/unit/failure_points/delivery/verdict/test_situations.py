@@ -6,8 +6,9 @@ import pytest
 
 from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.model.situations import SituationLog
+from mockcontroller.failure_points.delivery.model.input_log import InputLog
+from mockcontroller.failure_points.delivery.model.ledger import SecondInstanceLog, ServiceStop, StopReason
+from mockcontroller.failure_points.delivery.run.skips import find_skipped_records
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
@@ -34,12 +35,23 @@ def build_stall(output=""):
 
 
 def build_usual(records=INPUTS, **fields):
-    return build_run(records, DONE, inputs=INPUTS, situation=SituationLog(fed_topics=[INPUT_TOPIC]), **fields)
+    return build_run(records, DONE, inputs=INPUTS, input_log=InputLog(fed_topics=[INPUT_TOPIC]), **fields)
 
 
 def build_situation(name, records, attempt=DONE, log=None, **fields):
+    """Return a ledger with the facts that the runner records in a situation. ``log`` has further ones."""
     (fault,) = list_faults(build_case(f"{name}@Input#4"))
-    return build_run(records, attempt, inputs=INPUTS, situation=SituationLog(fault.arrival, **log or {}), **fields)
+    arrival = fault.arrival
+    if name in ("handover", "takeover"):
+        fields.setdefault("second_instance", SecondInstanceLog())
+    ledger = build_run(records, attempt, **{"inputs": INPUTS, **fields})
+    input_log = InputLog(
+        bad_keys={b"bad"} if arrival.has_bad_records else (),
+        deleted={(INPUT_TOPIC, 0, 0)} if arrival.has_expiry else (),
+        skipped=find_skipped_records(ledger, arrival, [INPUT_TOPIC]),
+        has_markers=arrival.has_gaps,
+    )
+    return replace(ledger, input_log=input_log._replace(**log or {}))
 
 
 def judge(name, *arguments, usual=None, **fields):
@@ -84,7 +96,7 @@ def test_stop_at_an_expired_offset_must_be_loud(attempt, verdict):
 
 
 def test_record_that_expired_before_its_commit_is_not_lost():
-    assert judge("expired-offset", "abdef", log={"expired_places": {(INPUT_TOPIC, 0, 2)}}) == "ok"
+    assert judge("expired-offset", "abdef", log={"expired": {(INPUT_TOPIC, 0, 2)}}) == "ok"
 
 
 @pytest.mark.parametrize(
@@ -137,9 +149,7 @@ def test_commits_must_pass_a_gap(offsets, verdict):
 
 def test_second_instance_is_restarted_before_a_record_is_lost():
     attempt = DONE._replace(stop=DONE.stop._replace(has_awaited_retry=True))
-    run = build_situation(
-        "takeover", "abc", attempt, {"has_second_instance": True}, faults=FaultLog(has_clean_restart=True)
-    )
+    run = build_situation("takeover", "abc", attempt, faults=FaultLog(has_clean_restart=True))
 
     assert needs_rerun(build_case("takeover@Input#4"), run, build_baseline(build_usual(), service=True))
 
@@ -167,11 +177,10 @@ def test_wrong_situation_is_not_tried_if_its_parts_alone_change_the_output():
 
 
 def test_stall_is_judged_anew_once_the_control_has_shown_incomplete_batches():
-    log = {"waits_for_batches": True}
     stalled = build_situation("resume", "abcd", build_stall(), committed_count=4)
-    waiting = build_situation("resume", "abcd", UNCOMMITTED, log, committed_count=4)
+    waiting = build_situation("resume", "abcd", UNCOMMITTED, waits_for_batches=True, committed_count=4)
 
-    report = run_situation("resume", stalled, build_situation("resume", INPUTS, log=log), waiting)
+    report = run_situation("resume", stalled, build_situation("resume", INPUTS, waits_for_batches=True), waiting)
 
     assert (report.results[0].shown, [risk.code for risk in report.risks]) == ("ok", ["no-output"])
 
@@ -186,7 +195,7 @@ def build_two_partitions():
 
 def test_second_instance_that_cannot_run_accuses_nobody():
     usual = build_two_partitions()
-    conflict = replace(usual, situation=SituationLog(second_failure="the port is in use"))
+    conflict = replace(usual, second_instance=SecondInstanceLog(failure="the port is in use"))
 
     report = run_situation("handover,takeover", conflict, usual, usual=usual, instances=2)
 
@@ -256,7 +265,7 @@ def test_changed_number_from_the_input_is_not_taken_for_an_offset():
     orders = [f"{name} {amount}" for amount, name in enumerate(INPUTS, start=70)]
     usual = build_run(orders, DONE, inputs=orders)
 
-    assert judge("bad-record", [*orders[:5], "f 0"], usual=usual) == "not-met"
+    assert judge("bad-record", [*orders[:5], "f 0"], usual=usual, inputs=orders) == "not-met"
 
 
 def test_records_without_a_value_may_have_offsets_in_their_keys():
@@ -274,20 +283,22 @@ def test_loss_that_only_the_control_shows_is_reported():
 
     (risk,) = report.risks
     assert (risk.code, risk.cases) == ("unconfirmed-loss", ["handover@Input#4"])
-    assert "1 lost: d" in risk.message
+    assert [record.offset for record in risk.inputs] == [3]
 
 
 @pytest.mark.parametrize(
-    ("outputs", "shown"),
-    [([INPUTS, "abcef"], "not-met"), (["abcef", INPUTS, INPUTS, "abcef"], "lost 2/3")],
-    ids=["from the order of arrival", "confirmed"],
+    ("outputs", "shown", "codes"),
+    [
+        pytest.param([INPUTS, "abcef"], "not-met", ["unconfirmed-loss"], id="also with one instance"),
+        pytest.param(["abcef", INPUTS, INPUTS, "abcef"], "lost 2/3", [], id="confirmed"),
+    ],
 )
-def test_loss_of_the_control_is_no_risk_if_it_is_explained(outputs, shown):
+def test_loss_of_the_control_is_a_risk_unless_the_case_confirms_it(outputs, shown, codes):
     runs = [build_situation("handover", records) for records in ("abcef", *outputs)]
 
     report = run_situation("handover", *runs, usual=build_two_partitions(), instances=2)
 
-    assert (report.results[0].shown, report.risks) == (shown, [])
+    assert (report.results[0].shown, [risk.code for risk in report.risks]) == (shown, codes)
 
 
 def test_run_with_a_risk_still_reports_what_was_not_checked():
@@ -300,7 +311,7 @@ def test_run_with_a_risk_still_reports_what_was_not_checked():
 
 
 def test_loss_is_not_discarded_when_the_control_shows_incomplete_batches():
-    complete = build_situation("resume", INPUTS, log={"waits_for_batches": True})
+    complete = build_situation("resume", INPUTS, waits_for_batches=True)
 
     report = run_situation("resume", build_situation("resume", "abcef"), *[complete] * 3)
 
@@ -318,7 +329,7 @@ def test_control_that_does_not_finish_is_not_blamed_on_the_order_of_arrival(atte
 
 def test_second_instance_that_ignores_sigterm_gets_a_warning():
     usual = build_two_partitions()
-    killed = build_situation("handover", INPUTS, log={"was_second_killed": True})
+    killed = build_situation("handover", INPUTS, second_instance=SecondInstanceLog(was_killed=True))
 
     report = run_situation("handover", usual, killed, usual=usual, instances=2)
 
@@ -355,7 +366,7 @@ def test_skip_of_a_second_stage_does_not_excuse_a_record_without_a_known_input()
     usual = build_usual([*INPUTS, "total"], latest_remedy="any", fetched=everything, **fields)
     fetched = everything | {"priced": positions[:3]}
 
-    assert judge("no-offset", "abc", usual=usual, fetched=fetched, **fields) == "lost wrong"
+    assert judge("no-offset", "abc", usual=usual, fetched=fetched, **fields) == "unexpected wrong"
 
 
 @pytest.mark.parametrize(

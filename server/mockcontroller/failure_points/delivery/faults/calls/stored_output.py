@@ -40,6 +40,11 @@ class StoredOutput(NamedTuple):
             entries = await run.peek_lines(process)
         lines = count_texts(entries or ())
         size = record_count + lines.total()
-        lacks_lines = LINES in run.outputs.sources and bool(count_texts(usual.lines) - lines)
+        if run.application.settings.compares_ids:
+            # The texts differ in each run, so only the number of lines shows that some are still to come.
+            missing_count = len(usual.lines) - lines.total()
+        else:
+            missing_count = (count_texts(usual.lines) - lines).total()
+        lacks_lines = LINES in run.outputs.sources and missing_count > 0
         is_complete = not lacks_lines and size >= usual.output_count
         return cls(None if entries is None else lines, size, lacks_lines, is_complete)

@@ -20,7 +20,7 @@ from mockcontroller.failure_points.delivery.faults.situations.situation import (
     wait_until,
     write_parts,
 )
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.run.open_transactions import abort_open_transactions, wait_until_idle
 from mockcontroller.failure_points.delivery.run.second_supervisor import supervise_second

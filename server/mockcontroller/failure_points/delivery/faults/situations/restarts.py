@@ -16,7 +16,7 @@ from mockcontroller.failure_points.delivery.faults.situations.situation import (
     write_parts,
 )
 from mockcontroller.failure_points.delivery.kafka.group_offsets import read_committed_offsets
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, PARTS_BEFORE_POINT, Arrival
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, PARTS_BEFORE_POINT, Arrival
 from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:

@@ -11,7 +11,7 @@ import trio
 from mockcontroller.failure_points.cases.points import INPUT_API, BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
 from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.failure_points.delivery.run.staging import Progress
 
@@ -78,7 +78,7 @@ class Situation(DeliveryFault):
         topics = {topic for topic, _ in sizes}
         if not topics:
             return "it has no input topic"
-        if not topics.issubset(ledger.situation.fed_topics):
+        if not topics.issubset(ledger.input_log.fed_topics):
             return "--setup writes the input" if ledger.has_setup else "the input is not from --input alone"
         return "no partition has two records of --input" if max(sizes.values()) < 2 else None
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, ClassVar
 import trio
 
 from mockcontroller.failure_points.delivery.faults.situations.situation import Situation, process_parts
-from mockcontroller.failure_points.delivery.model.situations import PART_COUNT, Arrival
+from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:

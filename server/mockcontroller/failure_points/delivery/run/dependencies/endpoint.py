@@ -31,11 +31,12 @@ class Endpoint:
         self._phase = Phase.STARTUP
         self._calls: list[Call] = []
         self._invalid_count = 0
+        self._undecoded_encodings: set[str] = set()
 
     @property
     def log(self) -> CallLog:
         """The calls so far."""
-        return CallLog(self.port.dependency, list(self._calls), self._invalid_count)
+        return CallLog(self.port.dependency, list(self._calls), self._invalid_count, sorted(self._undecoded_encodings))
 
     @property
     def pending_count(self) -> int:

@@ -7,6 +7,7 @@ from http import HTTPStatus
 import h11
 import trio
 
+from mockcontroller.failure_points.delivery.model.content_encodings import decode_body
 from mockcontroller.failure_points.delivery.model.http_records import name_route, split_request
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint, read_peer
 
@@ -38,7 +39,7 @@ class HttpApi(Endpoint):
 
     async def _handle(self, peer: str, request: h11.Request, body: bytes) -> HTTPStatus:
         key = request.method + b" " + request.target
-        records = split_request(key, body, is_compressed=b"content-encoding" in dict(request.headers))
+        records = split_request(key, self._decode(request, body))
         if request.method in _SAFE_METHODS or not records:
             return HTTPStatus.OK
         call = self._begin_call(peer, len(body), route=name_route(key))
@@ -49,6 +50,15 @@ class HttpApi(Endpoint):
         self.stored += records
         await self._pass_response(call)
         return HTTPStatus.OK
+
+    def _decode(self, request: h11.Request, body: bytes) -> bytes:
+        """Return the decoded body, or else the body as it is."""
+        values = [value for name, value in request.headers if name == b"content-encoding"]
+        encoding = b", ".join(values).decode("ascii", "replace")
+        decoded = decode_body(body, encoding)
+        if decoded is None:
+            self._undecoded_encodings.add(encoding)
+        return body if decoded is None else decoded
 
 
 class _Connection:

@@ -7,8 +7,9 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input, Position
-from mockcontroller.failure_points.delivery.model.links import InputIndex, find_link
+from mockcontroller.failure_points.delivery.model.links import find_link
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext

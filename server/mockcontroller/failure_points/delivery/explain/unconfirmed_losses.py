@@ -1,0 +1,54 @@
+"""Puts the risk ``unconfirmed-loss`` into words."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from kafkaupgrade.text.wording import format_count, format_list
+from mockcontroller.failure_points.cases.risks import RiskCode
+from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_CASES, MAX_NAMED_INPUTS, describe_record
+from mockcontroller.failure_points.delivery.model.output import format_examples, shorten
+from mockcontroller.failure_points.delivery.verdict import rules
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.explain.covered_records import Sighting
+
+_Sightings = Sequence["Sighting"]
+
+
+class _Occasion(NamedTuple):
+    rule: rules.Rule
+    has_second_instance: bool
+
+
+def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
+    """Yield the clauses of the message, for each kind of run that has lacked records."""
+    groups = defaultdict(list)
+    for sighting in sightings:
+        assert sighting.rule.risk is RiskCode.UNCONFIRMED_LOSS
+        is_beside_instance = sighting.rule is rules.WRONG_CONTROL and sighting.ledger.second_instance is not None
+        groups[_Occasion(sighting.rule, is_beside_instance)].append(sighting)
+    for occasion, group in groups.items():
+        names = format_list(list(dict.fromkeys(sighting.case_name for sighting in group)), MAX_NAMED_CASES)
+        if occasion.rule is rules.OTHER_FORM:
+            example = shorten(group[0].records[0].substitute or "")
+            yield f"at {names}, only records of an unusual form, such as {example}, have {_list_losses(group)}"
+            yield "check that those records are no error messages"
+        elif occasion.has_second_instance:
+            yield f"in one run with a second instance, the output lacks {_list_losses(group)}"
+            yield f"check the commits at a rebalance, and try {names} again"
+        else:
+            yield f"at {names}, the output lacks {_list_losses(group)}"
+            yield "that is no wrong case, since the output also differs without any fault if the input arrives in parts"
+            yield "input arrives in parts in production too, so check that the service drops those on purpose"
+
+
+def _list_losses(sightings: _Sightings) -> str:
+    inputs = {origin.identity: origin for sighting in sightings for origin in sighting.inputs}
+    if inputs:
+        names = format_list(list(map(describe_record, inputs.values())), MAX_NAMED_INPUTS)
+        return f"{format_count(len(inputs), 'input')}: {names}"
+    texts = max((sighting.count_texts() for sighting in sightings), key=lambda counts: counts.total())
+    return f"{format_count(texts.total(), 'record')}: {format_examples(texts)}"

@@ -1,0 +1,106 @@
+"""Reads the ids of inputs in output records, by the links that the runs without faults have shown."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
+
+from mockcontroller.failure_points.delivery.model.batches import split_batch
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from mockcontroller.failure_points.delivery.model.links import ANYWHERE, Link, may_occur_by_chance
+from mockcontroller.failure_points.delivery.model.parts import (
+    VALUE,
+    collect_plain_words,
+    decode_text,
+    iter_parts,
+    list_parts,
+)
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
+
+
+class Mention(NamedTuple):
+    """One occurrence of an id in an output.
+
+    ``context`` tells the records of one input apart, such as its debit and its credit. It is the compared text of the
+    record, or in a batch that of the input's own item.
+    """
+
+    id: str
+    context: object
+
+
+class InputIndex:
+    """The inputs of one run by their ids. An index without a link finds no input.
+
+    The lines of ``--input-command`` have another form than records, and so have their own ``call_link``.
+    """
+
+    def __init__(self, link: Link | None, inputs: Sequence[Input], call_link: Link | None = None) -> None:
+        links = list(filter(None, (link, call_link)))
+        self.has_link = bool(links)
+        self.ids: dict[Input, list[str]] = {}
+        """The ids of each input that has the linked part."""
+        self._paths = list(dict.fromkeys(each.output_path for each in links))
+        self._word_sets = [each.words for each in links]
+        self._inputs_by_id: dict[str, list[Input]] = defaultdict(list)
+        self._mentions: dict[object, list[Mention]] = {}
+        for record in inputs:
+            own_link = call_link if record.topic == ACCEPTED_CALLS else link
+            for text in () if own_link is None else dict.fromkeys(list_parts(record.entry, own_link.input_path)):
+                self._inputs_by_id[text].append(record)
+                self.ids.setdefault(record, []).append(text)
+
+    def list_mentions(self, output: Entry) -> list[Mention]:
+        """Return each occurrence of an id in an output record. A batch has several."""
+        if not self.has_link:
+            return []
+        content = (output.text, output.content)
+        if content not in self._mentions:
+            self._mentions[content] = self._read_mentions(output)
+        return self._mentions[content]
+
+    def find_ids(self, *outputs: Entry) -> frozenset[str]:
+        """Return the ids that these output records have."""
+        return frozenset(mention.id for output in outputs for mention in self.list_mentions(output))
+
+    def list_inputs(self, ids: Iterable[str]) -> tuple[Input, ...]:
+        """Return the inputs with these ids. Several inputs can share an id, as equal inputs do."""
+        return tuple(dict.fromkeys(record for text in sorted(ids) for record in self._inputs_by_id.get(text, ())))
+
+    def find_origins(self, *outputs: Entry) -> tuple[Input, ...]:
+        """Return the inputs whose ids these output records have."""
+        return self.list_inputs(self.find_ids(*outputs))
+
+    def has_usual_words(self, output: Entry) -> bool:
+        """Return whether each plain word of a record also occurs in the input, or in the output without faults."""
+        return all(any(word in words for words in self._word_sets) for word in collect_plain_words(output))
+
+    def _read_mentions(self, output: Entry) -> list[Mention]:
+        ids = self._read_ids(output)
+        items = split_batch(decode_text(output.value or b""), set(ids), self._read_ids_of_item)
+        mentions = [
+            Mention(text, (output.key, item.text, position)) for item in items for position, text in enumerate(item.ids)
+        ]
+        if mentions and {mention.id for mention in mentions}.issuperset(ids):
+            return mentions
+        return [Mention(text, (output.text, position)) for position, text in enumerate(ids)]
+
+    def _read_ids_of_item(self, value: str) -> list[str]:
+        return self._read_ids(Entry("", value=value.encode("utf-8", "surrogateescape")))
+
+    def _read_ids(self, output: Entry) -> list[str]:
+        """Return the ids at the linked place of a record, or else those at any place.
+
+        An application that splits a failed batch may send the ids in another form. But an error message names an id
+        too, so a record with unusual words counts only if it has the id at the linked place.
+        """
+        texts = [text for path in self._paths if path != ANYWHERE for text in list_parts(output, path)]
+        if ids := [text for text in texts if text in self._inputs_by_id]:
+            return ids
+        if ANYWHERE not in self._paths and not self.has_usual_words(output):
+            return []
+        parts = [part for part in iter_parts(output) if part[1] in self._inputs_by_id]
+        parts = [(path, text) for path, text in parts if not may_occur_by_chance(text)]
+        # The key of a batch is often the id of its first item, which depends on the grouping.
+        return [text for path, text in parts if path[:1] == VALUE] or [text for _, text in parts]

@@ -1,0 +1,40 @@
+"""What has happened to the input of a run, apart from what the application has done with it.
+
+These are facts about records. They name no situation, so that a new situation needs no change of the verdicts.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping
+from types import MappingProxyType
+from typing import NamedTuple
+
+Place = tuple[str, int, int]
+"""The topic, partition and offset of a record."""
+
+
+class InputLog(NamedTuple):
+    """The facts of one run. The ledger's inputs include the deleted records, and exclude the undecodable ones."""
+
+    fed_topics: Collection[str] = ()
+    """The topics in which the runner has written every record."""
+    bad_keys: Collection[bytes] = ()
+    """The keys of the *bad records* that the runner has added: a tombstone, and a value that cannot be decoded."""
+    has_uncommitted_bad_record: bool = False
+    deleted: Collection[Place] = ()
+    """The records that the runner has deleted, as retention would. The application's offsets are invalid after that."""
+    expired: Collection[Place] = ()
+    """The deleted records that the application had not committed."""
+    skipped: Collection[Place] = ()
+    """The records that the application has passed over when it started without a valid offset."""
+    has_markers: bool = False
+    """Whether transaction markers leave gaps between the offsets of the input."""
+    has_repetitions: bool = False
+    """Whether the runner has written some inputs a second time, at a moment that differs between runs."""
+    originals: Mapping[Place, Place] = MappingProxyType({})
+    """For each input that the runner has generated, the input of which it is a copy with another id."""
+
+    @property
+    def may_change_outputs(self) -> bool:
+        """Whether a correct application may write other texts than without faults, such as other offsets."""
+        return bool(self.bad_keys or self.deleted or self.has_markers or self.has_repetitions)

@@ -1,0 +1,103 @@
+"""Judges the records whose text has changed, in a run whose input had other offsets or further records.
+
+A correct service may copy an offset into its output, put a bad record into a batch, or count that record. So a changed
+text is not wrong in such a run. If the change could hide a loss, the case does not count.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Collection, Sequence
+from itertools import islice
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.arrival import UNDECODABLE_VALUE
+from mockcontroller.failure_points.delivery.model.output import mask_numbers
+from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.input_index import InputIndex
+    from mockcontroller.failure_points.delivery.model.ledger import Entry
+    from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
+    from mockcontroller.failure_points.delivery.verdict.differences import Change
+    from mockcontroller.failure_points.delivery.verdict.evidence import Evidence
+
+_UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
+"""What remains of that value after a lenient decoding."""
+_SAMPLE_SIZE = 500
+
+
+class AllowedChanges(NamedTuple):
+    """The new texts of one output that the unusual input of a run explains."""
+
+    texts: Counter[str]
+    example: str | None = None
+    is_unchecked: bool = False
+    """Whether a change may hide a loss, since no link traces the record, or no offset explains the change."""
+
+
+def find_allowed_changes(source: str, evidence: Evidence) -> AllowedChanges:
+    """Return the changes of a judged output that are not wrong."""
+    run = evidence.run
+    comparison = evidence.comparisons[source]
+    if example := find_untraced_change(source, evidence):
+        return AllowedChanges(comparison.unexpected, example, is_unchecked=True)
+    changes = [change for change in comparison.changes if change.has_id and change.is_replacement]
+    if not changes or not run.ledger.input_log.may_change_outputs:
+        return AllowedChanges(Counter())
+    index = run.traces.indexes[source]
+    bad_keys = run.ledger.input_log.bad_keys
+    altered = [
+        change for change in select_altered(changes, source, run) if not _quotes_bad_record(change.actual, bad_keys)
+    ]
+    # A batch may include whatever the application makes of a bad record.
+    has_batches = any(len(index.find_ids(entry)) > 1 for entry in run.baseline.first.outputs[source])
+    texts = Counter(change.actual.text for change in changes)
+    return AllowedChanges(texts, (altered or changes)[0].actual.text, is_unchecked=bool(altered) and not has_batches)
+
+
+def find_untraced_change(source: str, evidence: Evidence) -> str | None:
+    """Return a new text of an output without a certain link, if new texts may stand for all of its missing records."""
+    run = evidence.run
+    comparison = evidence.comparisons.get(source)
+    may_change = run.ledger.input_log.may_change_outputs or evidence.has_wrong_control
+    if comparison is None or not may_change or run.traces.indexes[source].has_link:
+        return None
+    bad_keys = run.ledger.input_log.bad_keys
+    bad_results = {entry.text for entry in run.account.outputs[source] if _shows_bad_record(entry, bad_keys)}
+    new_texts = [text for text in comparison.unexpected.elements() if text not in bad_results]
+    # A last value that has changed is only unexpected. Any other changed record is also missing.
+    has_changes = bool(new_texts) and (bool(comparison.missing) or run.baseline.settings.compares_last)
+    return new_texts[0] if has_changes and len(comparison.missing) <= len(new_texts) else None
+
+
+def select_altered(changes: Sequence[Change], source: str, run: ComparedRun) -> list[Change]:
+    """Return the changes that no offset, time or serial number explains.
+
+    Those change only numbers, and no number that each usual record copies from its input.
+    """
+    if not changes:
+        return []
+    index = run.traces.indexes[source]
+    sample = islice(filter(index.list_mentions, run.baseline.first.outputs[source]), _SAMPLE_SIZE)
+    copied_paths = set.intersection(*(_list_copied_paths(entry, index) for entry in sample))
+    return [
+        change
+        for change in changes
+        if mask_numbers(change.actual.text) != mask_numbers(change.usual.text)
+        or not copied_paths <= _list_copied_paths(change.actual, index)
+    ]
+
+
+def _list_copied_paths(output: Entry, index: InputIndex) -> set[PartPath]:
+    input_texts = {text for origin in index.find_origins(output) for _, text in iter_parts(origin.entry)}
+    return {path for path, text in iter_parts(output) if text in input_texts}
+
+
+def _shows_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
+    return bool(bad_keys) and (entry.value is None or _quotes_bad_record(entry, bad_keys))
+
+
+def _quotes_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
+    """Return whether an output record has the key or the value of a bad record."""
+    return entry.key in bad_keys or _UNDECODABLE_WORD in (entry.value or b"")

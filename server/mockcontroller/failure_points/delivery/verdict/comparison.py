@@ -1,0 +1,155 @@
+"""Compares each output of a run with the same output of the first run without faults.
+
+Where the link is certain, the ids of the inputs decide what is missing. Any other output is compared by its texts. An
+uncertain link then only suggests the inputs of the missing records, since it may match by chance.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Iterator, Sequence
+from functools import cache
+from typing import TYPE_CHECKING
+
+from mockcontroller.failure_points.delivery.model.output import OutputDifference, mask_numbers
+from mockcontroller.failure_points.delivery.verdict.accepted_calls import list_unaccepted_calls
+from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
+from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids
+from mockcontroller.failure_points.delivery.verdict.traces import Traces
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.input_index import InputIndex
+    from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+
+class ComparedRun:
+    """A run beside the runs without faults. Its ``inputs`` include those that only the latter have got."""
+
+    def __init__(self, account: Account, baseline: Baseline) -> None:
+        self.account = account
+        self.ledger = account.ledger
+        self.baseline = baseline
+        self.removed_inputs = self._list_removed_inputs()
+        self.unaccepted_calls = list_unaccepted_calls(self.ledger, baseline)
+        self.inputs = [*self.ledger.inputs, *self.removed_inputs, *self.unaccepted_calls]
+        self.work = [record for record in self.inputs if record.topic in baseline.work_topics]
+        self.traces = Traces(baseline.links, baseline.call_links, self.work, account.outputs)
+
+    def compare(self, source: str) -> Comparison:
+        """Return how a judged output differs."""
+        index = self.traces.indexes[source]
+        if not index.has_link:
+            difference = self.baseline.compare_texts(source, self.account)
+            missing = self.build_missing_records(source, difference.lost)
+            return Comparison(missing, difference.duplicated, difference.unexpected)
+        actual = self.account.outputs[source]
+        expected = self.baseline.first.outputs[source]
+        ignores_texts = self.baseline.settings.compares_ids
+        comparison = compare_ids(source, actual, expected, index, self.build_terms(source, ignores_texts=ignores_texts))
+        # Generated inputs change each total, and no run has shown the right one.
+        if ignores_texts or self.ledger.originals:
+            return comparison
+        return self._add_records_without_id(source, comparison, index)
+
+    def build_terms(self, source: str, *, ignores_texts: bool) -> IdTerms:
+        """Return the terms on which an output with a certain link is compared."""
+        ids = self.traces.indexes[source].ids
+        original_ids = {
+            copy_id: original_id
+            for copy, original in self.ledger.originals.items()
+            for copy_id, original_id in zip(ids.get(copy, ()), ids.get(original, ()), strict=False)
+        }
+        usual_ids = self.baseline.traces.indexes[source].ids
+        # An input that waits for a full batch without faults may fill one in this run.
+        optional_ids = {text for record in self.baseline.waiting_inputs for text in usual_ids.get(record, ())}
+        optional_ids.update(copy_id for copy_id, original_id in original_ids.items() if original_id in optional_ids)
+        # A batch may include whatever the application makes of a bad record.
+        return IdTerms(ignores_texts, original_ids, optional_ids, allows_any_words=bool(self.ledger.input_log.bad_keys))
+
+    def build_missing_records(self, source: str, texts: Counter[str], first_number: int = 0) -> list[MissingRecord]:
+        """Return a record without ids for each of these missing texts."""
+        return [
+            MissingRecord(source, text, number, origins=origins)
+            for number, (text, origins) in enumerate(self._suggest_origins(source, texts), first_number)
+        ]
+
+    def _suggest_origins(self, source: str, texts: Counter[str]) -> Iterator[tuple[str, tuple[Input, ...]]]:
+        """Yield each missing text with its likely inputs. Of several equal texts, the ids tell which are missing."""
+        if not texts:
+            return
+        index = self.traces.likely_indexes[source]
+        expected = group_by_text(self.baseline.first.list_entries(source))
+        sent = group_by_text(self.account.list_sent(source))
+        stored = group_by_text(self.account.list_entries(source))
+        list_inputs = cache(index.list_inputs)
+        for text, count in texts.items():
+            absent = Counter(map(index.find_ids, expected[text] or sent[text]))
+            absent -= Counter(map(index.find_ids, stored[text]))
+            absent_ids = absent.elements()
+            for _ in range(count):
+                yield text, list_inputs(next(absent_ids, frozenset()))
+
+    def _add_records_without_id(self, source: str, comparison: Comparison, index: InputIndex) -> Comparison:
+        """Return the comparison of an output by ids, extended by that of its other records by their texts."""
+        expected = [entry for entry in self.baseline.first.outputs[source] if not index.list_mentions(entry)]
+        actual = [entry for entry in self.account.outputs[source] if not index.list_mentions(entry)]
+        difference = OutputDifference.of(actual, expected)
+        changes = list(_pair_changes(_select(expected, difference.lost), _select(actual, difference.unexpected)))
+        missing_texts = difference.lost - Counter(change.usual.text for change in changes)
+        first_number = max((record.number + 1 for record in comparison.missing), default=0)
+        missing = self.build_missing_records(source, missing_texts, first_number)
+        if missing and self._traces_each_input(source):
+            missing = [record._replace(is_summary=True) for record in missing]
+        return comparison._replace(
+            missing=[*comparison.missing, *missing],
+            duplicated=comparison.duplicated + difference.duplicated,
+            unexpected=comparison.unexpected + difference.unexpected,
+            changes=[*comparison.changes, *changes],
+        )
+
+    def _traces_each_input(self, source: str) -> bool:
+        """Return whether each input of the run without faults has its own record in an output."""
+        usual = self.baseline.first
+        traced = {record.identity for record in self.traces.indexes[source].find_origins(*usual.outputs[source])}
+        return all(record.identity in traced for record in self.baseline.list_work(usual.ledger))
+
+    def _list_removed_inputs(self) -> list[Input]:
+        """Return the inputs of the run without faults that are before the start of this run's logs."""
+        logs = self.ledger.logs
+        return [
+            record
+            for record in self.baseline.first.ledger.inputs
+            if record.topic in logs
+            and record.entry.offset < logs[record.topic].start_offsets.get(record.entry.partition, 0)
+        ]
+
+
+def group_by_text(entries: Sequence[Entry]) -> defaultdict[str, list[Entry]]:
+    """Return the records for each compared text."""
+    groups = defaultdict(list)
+    for entry in entries:
+        groups[entry.text].append(entry)
+    return groups
+
+
+def _select(entries: Sequence[Entry], texts: Counter[str]) -> list[Entry]:
+    groups = group_by_text(entries)
+    return [entry for text, count in texts.items() for entry in groups[text][:count]]
+
+
+def _pair_changes(missing: Sequence[Entry], new: Sequence[Entry]) -> Iterator[Change]:
+    """Pair the records without an id: first those that differ only in numbers, and then any others."""
+    missing_by_form = defaultdict(list)
+    for entry in reversed(missing):
+        missing_by_form[mask_numbers(entry.text)].append(entry)
+    unpaired = []
+    for entry in new:
+        if candidates := missing_by_form[mask_numbers(entry.text)]:
+            yield Change(candidates.pop(), entry, has_id=False, is_replacement=True)
+        else:
+            unpaired.append(entry)
+    remaining = [entry for entries in missing_by_form.values() for entry in entries]
+    for usual, entry in zip(remaining, unpaired, strict=False):
+        yield Change(usual, entry, has_id=False, is_replacement=True)

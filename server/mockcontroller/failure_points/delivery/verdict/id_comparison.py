@@ -1,0 +1,204 @@
+"""Compares the records of an output by the ids of their inputs, so that their grouping does not matter.
+
+Each mention of an id in the run without faults is a *need*, which this run must meet. An input can have several
+distinct needs, such as a debit and a credit. A repeated debit must not make up for a lost credit, so a mention that the
+run without faults has too meets only its own need.
+
+A mention with a new context may meet any open need of its id, since regrouping can change the text around an id. All
+repetitions of that mention then stand for the same need, for the reason above. If the run without faults has a record
+with exactly the same ids, no regrouping explains the new text, and the record is unexpected.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex, Mention
+from mockcontroller.failure_points.delivery.model.output import mask_numbers, quote_text
+from mockcontroller.failure_points.delivery.model.parts import iter_parts
+from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Entry
+
+
+class IdTerms(NamedTuple):
+    """What a comparison by ids must know beside the two outputs."""
+
+    ignores_texts: bool = False
+    """Whether only the number of mentions of each id counts."""
+    original_ids: Mapping[str, str] | None = None
+    """For the id of each generated input, the id of its original."""
+    optional_ids: Collection[str] = ()
+    """The ids that may reach the output although they do not without faults."""
+    allows_any_words: bool = False
+    """Whether a regrouped record may have words that no run without faults has."""
+
+
+class _Use(enum.Enum):
+    """What a mention with a new context has turned out to be."""
+
+    MEETS_NEED = enum.auto()
+    REPEATS = enum.auto()
+    SURPLUS = enum.auto()
+
+
+def compare_ids(
+    source: str, actual: Sequence[Entry], expected: Sequence[Entry], index: InputIndex, terms: IdTerms
+) -> Comparison:
+    """Compare the records of an output that have an id. The other records are ignored."""
+    return _IdComparison(source, index, expected, terms).compare(actual)
+
+
+class _IdComparison:
+    """The needs of one output. Each object serves for one comparison."""
+
+    def __init__(self, source: str, index: InputIndex, expected: Sequence[Entry], terms: IdTerms) -> None:
+        self._source = source
+        self._index = index
+        self._terms = terms
+        self._original_ids = terms.original_ids or {}
+        self._usual_mentions: dict[tuple[tuple[str, ...], str], list[Mention]] = {}
+        self._usual_by_ids: dict[tuple[str, ...], Entry] = {}
+        self._usual_by_need: dict[Mention, Entry] = {}
+        self._needs_by_id: dict[str, list[Mention]] = defaultdict(list)
+        self._records: list[tuple[str, list[Mention]]] = []
+        """The text and the needs of each expected record."""
+        self._open: Counter[Mention] = Counter()
+        self._stand_ins: dict[Mention, Mention] = {}
+        """For each mention with a new context, the need that it stands for."""
+        self._substitutes: dict[Mention, str] = {}
+        self._duplicated: Counter[str] = Counter()
+        self._unexpected: Counter[str] = Counter()
+        self._changes: list[Change] = []
+        self._uncompared: list[str] = []
+        self._needs_value = all(entry.value for entry in expected)
+        """Whether each usual record has a value. A tombstone then is no other form of one, since it deletes its key."""
+        self._expect(expected)
+
+    def compare(self, actual: Sequence[Entry]) -> Comparison:
+        """Return how these records differ from the expected ones."""
+        entries = [entry for entry in actual if self._index.list_mentions(entry)]
+        # The usual mentions meet their own needs first, so that a new mention takes only a need that remains open.
+        remainders = [(entry, *self._meet_usual_needs(entry)) for entry in entries]
+        for entry, new_mentions, is_repeated in remainders:
+            if new_mentions:
+                self._add_new_record(entry, new_mentions, is_repeated=is_repeated)
+            elif is_repeated:
+                self._duplicated[entry.text] += 1
+        return Comparison(
+            list(self._list_missing()),
+            self._duplicated,
+            self._unexpected,
+            self._changes,
+            is_regrouped=any((self._list_ids(entry), entry.text) not in self._usual_mentions for entry in entries),
+            uncompared=self._uncompared,
+        )
+
+    def _expect(self, expected: Sequence[Entry]) -> None:
+        copy_ids = defaultdict(list)
+        for copy_id, original_id in self._original_ids.items():
+            copy_ids[original_id].append(copy_id)
+        for entry in filter(self._index.list_mentions, expected):
+            ids = self._list_ids(entry)
+            needs = self._usual_mentions.setdefault((ids, entry.text), self._list_mentions(entry))
+            self._usual_by_ids.setdefault(ids, entry)
+            self._add_needs(entry, entry.text, needs)
+            for original_id in dict.fromkeys(ids):
+                for copy_id in copy_ids[original_id]:
+                    copied_needs = [need._replace(id=copy_id) for need in needs if need.id == original_id]
+                    self._add_needs(entry, f"{quote_text(copy_id)} as in {entry.text}", copied_needs)
+
+    def _add_needs(self, usual: Entry, text: str, needs: list[Mention]) -> None:
+        self._records.append((text, needs))
+        self._open.update(needs)
+        for need in needs:
+            if need not in self._usual_by_need:
+                self._usual_by_need[need] = usual
+                self._needs_by_id[need.id].append(need)
+
+    def _list_ids(self, entry: Entry) -> tuple[str, ...]:
+        return tuple(sorted(mention.id for mention in self._index.list_mentions(entry)))
+
+    def _list_mentions(self, entry: Entry) -> list[Mention]:
+        mentions = self._index.list_mentions(entry)
+        return [mention._replace(context=None) for mention in mentions] if self._terms.ignores_texts else mentions
+
+    def _meet(self, need: Mention) -> bool:
+        """Meet a need, and return whether it was open."""
+        is_open = self._open[need] > 0
+        self._open[need] -= is_open
+        return is_open
+
+    def _meet_usual_needs(self, entry: Entry) -> tuple[list[Mention], bool]:
+        """Return the mentions of a record that are new, and whether any other one is a repetition."""
+        # The items of a batch may vary outside the compared text, as a time does beside --compare-pattern.
+        mentions = self._usual_mentions.get((self._list_ids(entry), entry.text)) or self._list_mentions(entry)
+        were_open = [self._meet(mention) for mention in mentions if mention in self._usual_by_need]
+        new_mentions = [mention for mention in mentions if mention not in self._usual_by_need]
+        return [] if self._terms.ignores_texts else new_mentions, not all(were_open)
+
+    def _stand_in(self, mention: Mention, entry: Entry) -> _Use:
+        """Let a mention with a new context meet an open need of its id, if there is one."""
+        if mention not in self._stand_ins:
+            needs = [need for need in self._needs_by_id.get(mention.id, ()) if self._open[need]]
+            if not needs or (self._needs_value and not entry.value):
+                return _Use.SURPLUS
+            self._stand_ins[mention] = self._choose_similar(needs, entry)
+        return _Use.MEETS_NEED if self._meet(self._stand_ins[mention]) else _Use.REPEATS
+
+    def _choose_similar(self, needs: Sequence[Mention], entry: Entry) -> Mention:
+        if len(needs) == 1:
+            return needs[0]
+        form = mask_numbers(entry.text)
+        return max(needs, key=lambda need: mask_numbers(self._usual_by_need[need].text) == form)
+
+    def _add_new_record(self, entry: Entry, mentions: Sequence[Mention], *, is_repeated: bool) -> None:
+        uses = [(mention, self._stand_in(mention, entry)) for mention in mentions]
+        met_needs = [self._stand_ins[mention] for mention, use in uses if use is _Use.MEETS_NEED]
+        surplus_ids = {mention.id for mention, use in uses if use is _Use.SURPLUS}.difference(self._terms.optional_ids)
+        usual = self._usual_by_ids.get(self._list_ids(entry))
+        if usual is not None and (met_needs or surplus_ids):
+            self._unexpected[entry.text] += 1
+            usual = self._usual_by_need[met_needs[0]] if met_needs else usual
+            self._changes.append(Change(usual, entry, has_id=True, is_replacement=not surplus_ids))
+            return
+        if not surplus_ids <= self._needs_by_id.keys():
+            self._unexpected[entry.text] += 1
+        elif is_repeated or surplus_ids or any(use is _Use.REPEATS for _, use in uses):
+            self._duplicated[entry.text] += 1
+        # No run has shown the text of a generated input's record, so a report need not say so for each.
+        met_needs = [need for need in met_needs if need.id not in self._original_ids]
+        if met_needs or surplus_ids.difference(self._original_ids):
+            self._uncompared.append(entry.text)
+        if met_needs and not self._terms.allows_any_words and not self._index.has_usual_words(entry):
+            self._substitutes.update(dict.fromkeys(met_needs, entry.text))
+
+    def _list_missing(self) -> Iterator[MissingRecord]:
+        for number, (text, needs) in enumerate(self._records):
+            missing_ids = frozenset([need.id for need in needs if self._meet(need)])
+            for ids in self._group_ids(missing_ids):
+                yield MissingRecord(self._source, text, number, ids, self._index.list_inputs(ids))
+            substitutes = {need.id: self._substitutes[need] for need in needs if need in self._substitutes}
+            for ids in self._group_ids(frozenset(substitutes) - missing_ids):
+                origins = self._index.list_inputs(ids)
+                yield MissingRecord(self._source, text, number, ids, origins, substitute=substitutes[min(ids)])
+
+    def _group_ids(self, ids: frozenset[str]) -> list[frozenset[str]]:
+        """Return each missing id of a batch by itself, and those of any other record together.
+
+        Each input of a batch needs its own dead letter. A join is written for the last of its inputs alone, so the
+        dead letter of that input can restore the record.
+        """
+        if len(ids) > 1 and not self._is_batch(ids):
+            return [ids]
+        return [frozenset([text]) for text in sorted(ids)]
+
+    def _is_batch(self, ids: frozenset[str]) -> bool:
+        origins = self._index.list_inputs(ids)
+        # One input may name the others, as a refund names its payment.
+        has_single_cause = any(ids <= {text for _, text in iter_parts(record.entry)} for record in origins)
+        return not has_single_cause and len({record.topic for record in origins}) == 1

@@ -1,0 +1,87 @@
+"""Decides which of an output's new records are unexpected. A correct application has reasons to write some."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Sequence
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.ledger import count_texts
+from mockcontroller.failure_points.delivery.verdict import rules
+from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
+from mockcontroller.failure_points.delivery.verdict.changes import AllowedChanges, find_allowed_changes, select_altered
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
+    from mockcontroller.failure_points.delivery.verdict.differences import Change
+    from mockcontroller.failure_points.delivery.verdict.evidence import Evidence
+    from mockcontroller.failure_points.delivery.verdict.fates import Fates
+
+
+class NewRecords(NamedTuple):
+    """The judgement of the records that only this run has in one output."""
+
+    unexpected: Counter[str]
+    changes: Sequence[Change]
+    """The unexpected records that have a usual counterpart."""
+    allowed: AllowedChanges
+    has_wrong_content: bool
+    """False if the unexpected records have no id, or differ only in numbers that are not from their inputs."""
+
+
+def judge_new_records(source: str, evidence: Evidence, fates: Fates) -> NewRecords:
+    """Return the judgement of one judged output."""
+    run = evidence.run
+    ledger = run.ledger
+    comparison = evidence.comparisons[source]
+    allowed = find_allowed_changes(source, evidence)
+    texts = comparison.unexpected - allowed.texts - _count_dead_letters(source, evidence, fates)
+    if ledger.before_rerun is not None and not run.baseline.has_input:
+        # The further run of a job may go on with new work, such as the next page of an outbox.
+        texts &= run.baseline.compare_texts(source, Account(ledger.before_rerun)).unexpected
+    if _may_be_early_results(texts, source, run):
+        texts = Counter()
+    if ledger.input_log.bad_keys or ledger.input_log.deleted:
+        # A service may add any record about a bad record or an expired offset. But a changed balance stays wrong.
+        texts &= Counter(change.actual.text for change in comparison.changes if not change.has_id)
+    changes = [change for change in comparison.changes if change.actual.text in texts]
+    has_wrong_content = _has_wrong_content(texts, changes, source, run)
+
+    # A total that has vanished is wrong, but is not the loss of any input.
+    summaries = [record for record in fates.select_covered(None) if record.is_summary and record.source == source]
+    texts.update(f"nothing instead of {record.text}" for record in summaries)
+    return NewRecords(texts, changes, allowed, has_wrong_content)
+
+
+def _count_dead_letters(source: str, evidence: Evidence, fates: Fates) -> Counter[str]:
+    """Return the dead letters in an output, if they restore records of another. A whole batch may be among them."""
+    run = evidence.run
+    diverted_sources = {record.source for record in fates.select_covered(*rules.DEAD_LETTER_RULES)} - {source}
+    if source not in evidence.dead_letters.topics or not diverted_sources:
+        return Counter()
+    sent = [entry for topic in diverted_sources for entry in run.account.list_sent(topic)]
+    values = {entry.value for entry in [*sent, *run.baseline.first.output, *run.ledger.fetched_inputs]}
+    letters = [letter for value in values for letter in evidence.dead_letters.find(value)]
+    return count_texts({letter.entry for letter in letters if letter.topic == source})
+
+
+def _may_be_early_results(texts: Counter[str], source: str, run: ComparedRun) -> bool:
+    """Return whether the new texts of an output without a certain link may result from inputs that usually wait."""
+    baseline = run.baseline
+    if not texts or not baseline.waiting_inputs or run.traces.indexes[source].has_link:
+        return False
+    left = {record.identity for record in baseline.list_uncommitted(run.ledger)}
+    # A crash may follow the write of such a result, so after a restart its input need not be committed.
+    was_restarted = len(run.ledger.attempts) > 1
+    early_count = sum(was_restarted or record.identity not in left for record in baseline.waiting_inputs)
+    return len(texts) <= baseline.estimate_outputs(source, early_count)
+
+
+def _has_wrong_content(texts: Counter[str], changes: Sequence[Change], source: str, run: ComparedRun) -> bool:
+    index = run.traces.indexes[source]
+    if not texts or not index.has_link:
+        return bool(texts)
+    changes = [change for change in changes if change.has_id]
+    texts_with_id = {entry.text for entry in run.account.outputs[source] if index.list_mentions(entry)}
+    has_unusual_id = bool(texts_with_id.intersection(texts).difference(change.actual.text for change in changes))
+    return has_unusual_id or bool(select_altered(changes, source, run))
