@@ -26,6 +26,8 @@ READER_FILES = {
     "shop.py": "services/flask_shop.py",
 }
 """The files that the guide leaves to its reader."""
+WITH_ROW_COUNT = ("psql -XAt", "psql -X")
+"""The replacement after which the rows of a recipe have a header and a footer."""
 USUAL_TABLES = {"invoices": "order_id", "orders": "id", "outbox": "order_id"}
 """The tables of the reader's usual database, each with its column."""
 
@@ -111,6 +113,24 @@ def test_sink_that_logs_an_error_loses_records(run_recipe):
     report, _, _server_log = output.partition("*** ")
     assert "    --faults 'outage@Dependency#1'\n" in report
     assert "DROP TABLE" not in report
+
+
+def test_row_count_is_a_changed_line_and_no_loss(run_recipe):
+    options = "--faults lost-response@Dependency#1"
+
+    exit_code, output = run_recipe("database.sh", options, "--dsn= --on-error exit", WITH_ROW_COUNT)
+
+    assert (exit_code, LISTED_OUTCOME.findall(output), " lost: " in output) == (1, ["unexpected"], False), output
+    assert all(text in output for text in ("(20 rows)", "(21 rows)", "--compare id"))
+
+
+@pytest.mark.parametrize(("arguments", "expected_code"), [("--on-error exit", 0), ("--worker", 1)])
+def test_compare_id_ignores_the_row_count_and_no_loss(run_recipe, arguments, expected_code):
+    options = "--compare id --faults lost-response@Dependency#1,crash-in-call@Dependency#1"
+
+    exit_code, output = run_recipe("database.sh", options, f"--dsn= {arguments}", WITH_ROW_COUNT)
+
+    assert (exit_code, "lost input: " in output) == (expected_code, bool(expected_code)), output
 
 
 def test_api_client_that_retries_passes(run_recipe):

@@ -15,8 +15,8 @@ def send(producer, topic, value, key=None, **fields):
     return errors[0]
 
 
-def send_or_raise(producer, topic, value, key=None):
-    if error := send(producer, topic, value, key):
+def send_or_raise(producer, topic, value, key=None, **fields):
+    if error := send(producer, topic, value, key, **fields):
         raise KafkaException(error)
 
 

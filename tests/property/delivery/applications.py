@@ -9,8 +9,10 @@ INPUT_COUNT = 20
 DEAD_LETTERS = "errors"
 
 KINDS = ("relay", "filter", "two topics", "two records", "batch writer", "dead letters", "outbox")
-_DEFECTS = ("commits first", "ignores errors", "drops a record")
+_PLAIN_KINDS = KINDS[:4]
+_DEFECTS = ("commits first", "ignores errors", "repeats the previous write", "drops a record")
 _FURTHER_DEFECTS = {"dead letters": ("letter of another record", "letter with only the key")}
+_SITUATION_DEFECTS = ("drops later parts", "skips a record at a start", "drops the batch of a bad record")
 
 _RESULTS = {
     "default": [lambda value: value, lambda value: f"invoice for {value}", lambda value: f'{{"id": {value}}}'],
@@ -33,6 +35,17 @@ _LETTERS = [
     lambda value: json.dumps({"error": "rejected", "input": json.loads(value)}),
     lambda value: f"rejected: {base64.b64encode(value.encode()).decode()}",
 ]
+_PACKINGS = {
+    "array": json.dumps,
+    "nested": lambda values: json.dumps({"streams": [{"job": "orders", "values": [["1", each] for each in values]}]}),
+    "counted": lambda values: json.dumps({"count": len(values), "items": [{"text": each} for each in values]}),
+    "lines": lambda values: "\n".join(["invoices:", *values]),
+}
+
+
+def find_original(number):
+    """An input beyond the usual ones is a copy of one of those."""
+    return (number - 1) % INPUT_COUNT + 1
 
 
 @dataclass
@@ -49,24 +62,49 @@ class Application:
     filtered: set[int]
     dropped: int | None
     amounts: list[int]
+    packing: str | None
+    """How one record holds the results of several inputs, if it does."""
+    splits_failed_batch: bool
+    has_api: bool
+    """Whether the results go to --output-http."""
+    is_called: bool
+    """Whether the inputs are the calls of --input-command."""
+    reset: str
+    """What the service does without a valid offset."""
+    stops_at_bad_record: bool
+    copies_offset: bool
 
     @classmethod
-    def generate(cls, random):
+    def generate(cls, random, *, meets_situation=False):
         kind = random.choice(KINDS)
-        records = random.choice(list(_RESULTS))
-        defect = random.choice([*_DEFECTS, *_FURTHER_DEFECTS.get(kind, ())]) if random.random() < 0.5 else None
+        records = random.choice([*_RESULTS, "json"])
+        has_ids = records == "json"
+        is_called = has_ids and not meets_situation and kind in ("relay", "outbox") and random.random() < 0.4
+        packs = has_ids and kind in _PLAIN_KINDS and not is_called and random.random() < 0.6
+        defects = [*_DEFECTS, *_FURTHER_DEFECTS.get(kind, ()), *(_SITUATION_DEFECTS * 2 if meets_situation else ())]
+        if is_called:
+            # A trial does not begin if an accepted call has no output without faults.
+            defects.remove("drops a record")
+        defect = random.choice(defects) if random.random() < 0.5 else None
         numbers = range(1, INPUT_COUNT + 1)
         return cls(
             kind,
             records,
             defect,
-            keeps_key=records != "untraceable" and random.random() < 0.5,
+            keeps_key=records != "untraceable" and not packs and random.random() < 0.5,
             result_form=random.randrange(len(_RESULTS[records])),
             letter_form=random.randrange(len(_LETTERS)),
-            batch_size=random.choice([3, 5, 7, 8]) if kind == "batch writer" else 1,
+            batch_size=random.choice([3, 5, 7, 8]) if kind == "batch writer" or packs else 1,
             filtered=set(random.sample(numbers, random.randint(1, 15))) if kind == "filter" else set(),
             dropped=random.choice(numbers) if defect == "drops a record" else None,
             amounts=[random.randint(1, 40) for _ in numbers],
+            packing=random.choice(list(_PACKINGS)) if packs else None,
+            splits_failed_batch=packs and random.random() < 0.5,
+            has_api=kind not in ("two topics", "dead letters") and not meets_situation and random.random() < 0.25,
+            is_called=is_called,
+            reset=random.choice(["earliest", "earliest", "latest", "error"]) if meets_situation else "earliest",
+            stops_at_bad_record=random.random() < 0.3,
+            copies_offset=meets_situation and has_ids and not packs and random.random() < 0.3,
         )
 
     @property
@@ -78,26 +116,39 @@ class Application:
         return self.keeps_key or self.records in ("default", "json")
 
     @property
+    def has_certain_ids(self):
+        return self.records == "json"
+
+    @property
     def topics(self):
         return ["invoices", "audit"] if self.kind == "two topics" else ["invoices"]
 
     def build_input(self, number):
         if self.has_default_input:
             return str(number)
-        return f'{{"order":"A{7000 + number}","amount":{self.amounts[number - 1]}}}'
+        return f'{{"order":"A{7000 + number}","amount":{self.amounts[find_original(number) - 1]}}}'
 
-    def list_results(self, number):
-        """Return the topic, the key and the value of each record that an input must give."""
-        if number in self.filtered:
+    def list_results(self, number, offset):
+        """Return the topic, the key and the value of each result that an input must give."""
+        if find_original(number) in self.filtered:
             return []
         key = str(number) if self.keeps_key else None
         value = _RESULTS[self.records][self.result_form](self.build_input(number))
+        if self.copies_offset:
+            value = f"{value} at offset {offset}"
         values = [f"debit {value}", f"credit {value}"] if self.kind == "two records" else [value]
         return [(topic, key, value) for topic in self.topics for value in values]
+
+    def pack(self, topic, results):
+        """Return the key and the value of the record with these results."""
+        if self.packing is None or topic == DEAD_LETTERS:
+            (result,) = results
+            return result
+        return None, _PACKINGS[self.packing]([value for _, value in results])
 
     def build_dead_letter(self, number):
         if self.defect == "letter with only the key":
             return f"dropped the record with key {number}"
         if self.defect == "letter of another record":
-            number = number % INPUT_COUNT + 1
+            number = find_original(number + 1)
         return _LETTERS[self.letter_form](self.build_input(number))

@@ -250,3 +250,11 @@ def test_sink_gets_the_cases_at_its_calls_first():
     at_kafka = [injection.point.api != "Dependency" for (injection,) in selection.cases]
     assert at_kafka == sorted(at_kafka)
     assert set(at_kafka) == {False, True}
+
+
+def test_warning_names_an_encoding_that_cannot_be_decoded():
+    ledger = build_sink_run(log=build_log([])._replace(undecoded_encodings=["compress"]))
+
+    _, remarks = report_run(build_case("outage@Dependency#1"), ledger, build_sink_baseline())
+
+    assert any("Content-Encoding 'compress'" in remark.text for remark in remarks)

@@ -53,6 +53,7 @@ CONSUMER = ["consume", "{bootstrap_server}", "{input_topic}"]
         ({"output_command": ""}, "--output-command: the command is empty"),
         ({"output_command": "cat 'rows"}, "--output-command: No closing quotation"),
         ({"compare": "last", "ordered": True}, "--ordered: with --compare last"),
+        ({"compare": "id", "ordered": True}, "--ordered: with --compare id"),
         ({"setup": ["prepare"]}, "--setup: the command must contain"),
         ({"restarts": -1}, "--restarts: must not be below 0"),
         ({"input": "missing.txt"}, "--input missing.txt: No such file"),

@@ -176,6 +176,31 @@ def test_wrong_situation_is_not_tried_if_its_parts_alone_change_the_output():
     assert "new input after a restart (the order of arrival changes the output)" in report.coverage.not_tried
 
 
+def test_loss_in_the_control_is_a_risk_that_names_the_inputs_of_both_runs():
+    report = run_situation("gaps", build_situation("gaps", "abcf"), build_situation("resume", "abcd"))
+
+    (risk,) = report.risks
+    assert (report.results[0].shown, risk.code, risk.cases) == ("not-met", "unconfirmed-loss", ["gaps@Input#4"])
+    assert sorted(record.offset for record in risk.inputs) == [3, 4, 5]
+
+
+@pytest.mark.parametrize(("committed_count", "offsets"), [(3, []), (4, [3])])
+def test_control_that_fails_is_a_risk_only_for_its_committed_inputs(committed_count, offsets):
+    stopped = build_situation("resume", "abc", FAILED, committed_count=committed_count)
+
+    report = run_situation("resume", stopped, stopped)
+
+    assert [record.offset for risk in report.risks for record in risk.inputs] == offsets
+
+
+def test_counts_that_depend_on_the_order_of_arrival_are_no_risk():
+    changed = build_situation("resume", "012356")
+
+    report = run_situation("resume", changed, changed, usual=build_usual("012345"))
+
+    assert (report.results[0].shown, report.risks) == ("not-met", [])
+
+
 def test_stall_is_judged_anew_once_the_control_has_shown_incomplete_batches():
     stalled = build_situation("resume", "abcd", build_stall(), committed_count=4)
     waiting = build_situation("resume", "abcd", UNCOMMITTED, waits_for_batches=True, committed_count=4)
