@@ -13,6 +13,7 @@ from kafkaproto.protocol.releases import known_metadata_versions
 from kafkaupgrade.checks.patches import PATCH_DEFECTS
 from kafkaupgrade.checks.rule_sets import list_all_rules
 from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS
+from mockcontroller.failure_points.delivery.verdict import rules as record_rules
 from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.scenario import list_scenarios
 from scripts.pages import REFERENCE, render_table, replace_generated_part
@@ -38,6 +39,7 @@ def render_table_pages() -> dict[Path, str]:
         REFERENCE.parent / "guides/libraries/admin-client.md": _render_admin_client(),
         REFERENCE / "faults.md": _render_fault_parameters(),
         REFERENCE / "glossary.md": _render_levels(),
+        REFERENCE / "missing-records.md": _render_record_rules(),
         REFERENCE / "scenarios.md": _render_scenarios(),
         REFERENCE / "upgrade-rules.md": _render_patch_defects() + _render_rules(),
     }
@@ -75,6 +77,21 @@ def _render_levels() -> str:
             levels.append(f"**{level}**" if version.metadata_changed else level)
         rows.append((release, ", ".join(levels)))
     return render_table(("Release", "Levels of metadata.version"), rows)
+
+
+def _render_record_rules() -> str:
+    _, _, introduction = (inspect.getdoc(record_rules) or "").partition("\n\n")
+    rows = [
+        (
+            f"`{rule.name}`",
+            rule.condition,
+            "unchanged" if rule.fate is None else f"`{rule.fate.value}`",
+            "" if rule.risk is None else f"`{rule.risk}`",
+        )
+        for rule in record_rules.RULES
+    ]
+    table = render_table(("Rule", "When it applies", "Fate of the input", "Risk"), rows)
+    return f"{introduction.replace('``', '`')}\n\n{table}"
 
 
 def _render_scenarios() -> str:

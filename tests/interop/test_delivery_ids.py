@@ -6,6 +6,7 @@ from mockcontroller import every_fault
 from mockcontroller.real_kafka.process import reserve_port
 from tests.interop.delivery_commands import (
     RELAY_ARGUMENTS,
+    RETRIED_WRITE,
     SERVICE_OPTIONS,
     build_command,
     list_risks,
@@ -47,13 +48,18 @@ def test_failed_batch_may_be_sent_again_in_parts(tmp_path):
 
 
 def test_loss_in_the_control_is_a_risk_that_names_its_inputs(tmp_path):
-    options = {"input": write_orders(tmp_path), "faults": "gaps,bad-record", "fail_on": ["all"], **SERVICE_OPTIONS}
+    options = {
+        "input": write_orders(tmp_path),
+        "faults": f"{RETRIED_WRITE},gaps",
+        "fail_on": ["all"],
+        **SERVICE_OPTIONS,
+    }
 
     report = every_fault(build_command("forgetful_service.py"), **options)
 
-    assert set(list_verdicts(report).values()) == {"not-met"}, report
+    assert list_verdicts(report) == {RETRIED_WRITE: "ok", "gaps@Input#11": "not-met"}, report
     (risk,) = report.failing_risks
-    assert (risk.code, len(risk.cases)) == ("unconfirmed-loss", 2)
+    assert (risk.code, risk.cases) == ("unconfirmed-loss", ["gaps@Input#11"])
     assert len(risk.inputs) >= 10
 
 

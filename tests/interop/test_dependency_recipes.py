@@ -120,7 +120,7 @@ def test_row_count_is_a_changed_line_and_no_loss(run_recipe):
 
     exit_code, output = run_recipe("database.sh", options, "--dsn= --on-error exit", WITH_ROW_COUNT)
 
-    assert (exit_code, LISTED_OUTCOME.findall(output), " lost: " in output) == (1, ["unexpected"], False), output
+    assert (exit_code, "1 unexpected: " in output, " lost: " in output) == (1, True, False), output
     assert all(text in output for text in ("(20 rows)", "(21 rows)", "--compare id"))
 
 

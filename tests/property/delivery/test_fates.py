@@ -14,7 +14,7 @@ from mockcontroller.failure_points.delivery.trial import Trial
 from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report
 from mockcontroller.node.plan import Plan
-from tests.property.delivery.applications import INPUT_COUNT, Application
+from tests.property.delivery.applications import INPUT_COUNT, Application, find_original
 from tests.property.delivery.runner import API_ADDRESS, SimulatedRunner
 
 TRIAL_COUNT = 250 * int(os.environ.get("KAFKAPROTO_ROUNDS") or 1)
@@ -86,13 +86,14 @@ def verify_losses(trial):
             assert codes <= {RiskCode.LATEST, *STOP_RISKS}
     if application.is_traceable:
         assert usual_losses <= named_numbers
-    if not new_losses:
+    if usual_losses.issuperset(map(find_original, new_losses)):
         return "loses without faults" if usual_losses else "loses nothing"
     if trial.result.outcome is Outcome.LOST and not trial.result.right:
         return "lost"
     assert codes & (LOSS_RISKS | STOP_RISKS)
     if application.has_certain_ids or application.keeps_key:
-        assert new_losses <= named_numbers
+        # The risk for an input that has no output without faults also stands for the copy of that input.
+        assert all(named_numbers & {number, find_original(number)} for number in new_losses)
     return "risk"
 
 

@@ -91,7 +91,8 @@ class RiskLog:
             # An input that has no output without faults is named in any case.
             if sighting.rule.risk is not None and sighting.rule is not rules.UNJUDGED_INPUT:
                 self._add_case(sighting.rule.risk, case)
-        doubtful = [origin for record in fates.select_covered(rules.UNJUDGED_INPUT) for origin in record.origins]
+        guessed = fates.select_covered(rules.UNJUDGED_INPUT, rules.UNPROCESSED_SHARE)
+        doubtful = [origin for record in guessed for origin in record.origins]
         if verdict.findings.interruption is None:
             doubtful += fates.select_inputs(Fate.NO_OUTPUT)
             if self._baseline.is_backlog_unusual(verdict.account.ledger):
@@ -100,7 +101,7 @@ class RiskLog:
             self._add_input_without_output(case, record, verdict.account.ledger)
 
     def _add_input_without_output(self, case: Case, record: Input, ledger: Ledger) -> None:
-        if record.identity in self._usually_without_output:
+        if ledger.originals.get(record, record).identity in self._usually_without_output:
             return
         self._add_case(RiskCode.NO_OUTPUT, case)
         if record.identity not in self._newly_without_output and len(self._named_inputs) < MAX_LISTED_INPUTS:
