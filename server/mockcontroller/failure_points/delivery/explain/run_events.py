@@ -93,7 +93,7 @@ def _list_start_events(index: int, ledger: Ledger) -> Iterator[Event]:
     time = ledger.attempts[index].start_time
     is_rerun = ledger.before_rerun is not None and index == len(ledger.before_rerun.attempts)
     if is_rerun:
-        reason = "it has not finished" if ledger.has_stalled else "records are missing"
+        reason = "it has not finished" if ledger.has_stalled else "records are missing or have changed"
         yield Event(time, EventKind.RUNNER, f"{reason}, so it runs once more without faults", is_marked=True)
     text = f"the application {'restarts' if index else 'starts'}"
     yield Event(time, EventKind.START, text, is_marked=index > 0 and not is_rerun)

@@ -29,9 +29,9 @@ class Phase(enum.Enum):
     """Before the application has got any input."""
     WORK = enum.auto()
     IDLE = enum.auto()
-    """After its last read, write or commit."""
+    """After the application's last read, write or commit."""
     SHUTDOWN = enum.auto()
-    """After its stop, if it had nothing left to flush. With TLS, even a close gets a response."""
+    """After the stop of an application that had nothing left to flush. With TLS, even a close gets a response."""
 
 
 @dataclass(eq=False)
@@ -49,7 +49,7 @@ class Call:
     peer: str = ""
     """The client's address, as for a request to Kafka."""
     wall_time: float = field(default_factory=read_wall_clock)
-    """Its time on the clock of the requests to Kafka. ``time`` is on that of the event loop."""
+    """The time of the call on the clock of the requests to Kafka. ``time`` is on the clock of the event loop."""
 
 
 class CallLog(NamedTuple):
@@ -69,12 +69,12 @@ class CallProfile(NamedTuple):
     routine_sizes: Collection[int] = ()
     """The sizes of the calls that the application also makes without input."""
     closing_sizes: Collection[int] = ()
-    """The sizes of those that never get a response."""
+    """The sizes of the calls that never get a response."""
     work_count: int = 0
     later_record: range = range(0)
-    """Among the calls that are work, the numbers of those for a record in the middle, or for the last batch."""
+    """The numbers of the calls that process a record in the middle of the input, or else the last batch."""
     unusual_calls: Sequence[int] = ()
-    """The numbers of later calls that are much smaller or larger than those, as the commit of many inserts is."""
+    """The numbers of later calls whose size differs much from those calls, as with the commit of many inserts."""
     routes: Sequence[str] = ()
     longest_pause_s: float = 0.0
     """A fault lasts this much longer, so that it meets the work even if an unknown check has triggered it."""
@@ -101,7 +101,7 @@ def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool
         profile = CallProfile(startup_sizes | idle_sizes, _collect_closing_sizes(calls))
     work = min((list(filter(profile.is_work, log.calls)) for log in logs), key=len)
     while len(work) > 1 and work[0].has_response and not work[-1].has_response:
-        # It has only closed a statement or a connection.
+        # The last call has only closed a statement or a connection.
         work.pop()
     later_record = _locate_later_record(len(work), record_count)
     return profile._replace(

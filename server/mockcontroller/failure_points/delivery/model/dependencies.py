@@ -16,7 +16,7 @@ class Dependency(NamedTuple):
     """A server outside Kafka that the application calls. Without a ``target``, the runner stands in for it."""
 
     api: str
-    """Its name in a point."""
+    """The name of the dependency in a case, as in ``outage@Dependency#1``."""
     listen: Address
     target: Address | None = None
 
@@ -42,7 +42,7 @@ def parse_dependencies(entries: Sequence[str], output_http: object) -> list[Depe
 
 
 def list_aliases(address: Address) -> list[Address]:
-    """Return what a client may reach when it means a loopback address, since it may have localhost for it."""
+    """Return the addresses that a client may use for a loopback address, since localhost has several."""
     host = LOOPBACK_HOSTS[0] if address.host.lower() == "localhost" else str(ip_address(address.host))
     hosts = LOOPBACK_HOSTS if host in LOOPBACK_HOSTS else [host]
     return [Address(alias, address.port) for alias in hosts]

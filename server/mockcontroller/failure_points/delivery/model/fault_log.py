@@ -16,7 +16,7 @@ class Intervention(NamedTuple):
     time: float = 0.0
     """In seconds since 1970, as for a request."""
     is_marked: bool = False
-    """Whether a chart shows it, even if it is no fault."""
+    """Whether a chart shows this step, even if the step is no fault."""
 
 
 class FaultLog(NamedTuple):

@@ -41,7 +41,7 @@ Position = tuple[int, int]
 
 
 class Entry(NamedTuple):
-    """A record or a printed line. ``text`` is its compared part, quoted so that it can be printed."""
+    """A record or a printed line. ``text`` is the compared part, quoted for printing."""
 
     text: str
     key: bytes | None = None
@@ -50,11 +50,11 @@ class Entry(NamedTuple):
     partition: int = 0
     offset: int = NO_OFFSET
     number: Decimal | None = None
-    """With ``--compare last``, its compared value as a number, if it is one."""
+    """With ``--compare last``, the compared value as a number, if that value is one."""
 
     @property
     def position(self) -> Position:
-        """Where it is stored, or where the acknowledgement says that it is."""
+        """Where the record is stored, or where the broker's acknowledgement has placed it."""
         return self.partition, self.offset
 
     @property
@@ -71,7 +71,7 @@ class Input(NamedTuple):
 
     @property
     def identity(self) -> object:
-        """What it has in each run. A setup may write it to another partition each time."""
+        """What is the same for this input in each run. A setup may choose another partition each time."""
         return self.topic, self.entry.key, self.entry.value
 
     @property
@@ -89,9 +89,9 @@ class WriteState(enum.Enum):
     """What the application has learnt about a write."""
 
     UNACKNOWLEDGED = enum.auto()
-    """It got an error or no response. The records may still be stored."""
+    """The write got an error or no response. The records may still be stored."""
     UNCOMMITTED = enum.auto()
-    """It was acknowledged, but the commit of its transaction was not."""
+    """The write was acknowledged, but the commit of its transaction was not."""
     ACKNOWLEDGED = enum.auto()
 
 
@@ -112,7 +112,7 @@ class Write(NamedTuple):
 
 
 class Commit(NamedTuple):
-    """The ``offsets`` of one partition that a request has passed, so that its group does not get them again."""
+    """The ``offsets`` of one partition that a request has committed. The group does not get them again."""
 
     point: Point
     topic: str
@@ -128,9 +128,9 @@ class TopicLog(NamedTuple):
     start_offsets: Mapping[int, int]
     """The log start offset of each partition, which retention and DeleteRecords raise."""
     gaps: Collection[Position]
-    """The positions inside the log that have neither a record nor a marker. Only compaction leaves those."""
+    """The positions inside the log that have neither a record nor a marker. Only compaction causes them."""
     has_open_transaction: bool = False
-    """Whether one hides the end of the log."""
+    """Whether an open transaction hides the end of the log."""
 
 
 class StopReason(enum.Enum):
@@ -152,18 +152,18 @@ class ServiceStop(NamedTuple):
     may_go_on: bool = False
     """Whether a stalled service has fetched all input and still polls, so that it may go on with further input."""
     was_killed: bool = False
-    """Whether it did not exit in time after SIGTERM."""
+    """Whether the service did not exit in time after SIGTERM."""
     has_late_descendants: bool = False
-    """Whether its descendants may not have got that signal in time."""
+    """Whether the processes that the service has started may not have got SIGTERM in time."""
     busy_request_count: int | None = None
-    """The number of its requests until it last read, wrote or committed anything."""
+    """The number of the service's requests until its last read, write or commit."""
     quiet_s: float = 0.0
-    """How long it had been idle at its stop."""
+    """How long the service had been idle when the runner stopped it."""
     has_awaited_retry: bool = False
-    """Whether that was long enough for a usual retry."""
+    """Whether the service was idle for long enough to make a usual retry."""
     startup_s: float = 0.0
     commit_wait_s: float = 0.0
-    """How long it was idle with input that it had fetched and not committed."""
+    """How long the service was idle with input that it had fetched and not committed."""
     shutdown_s: float = 0.0
 
 
@@ -181,7 +181,7 @@ class Attempt(NamedTuple):
     """In seconds since 1970, as for a request."""
     end_time: float = 0.0
     signal_time: float | None = None
-    """When it has got SIGTERM, if it has."""
+    """When the process got SIGTERM, or none if it got no such signal."""
 
 
 class SecondInstanceLog(NamedTuple):
@@ -204,11 +204,11 @@ class Ledger:
     """By topic, the records in the responses that the application got."""
     writes: Sequence[Write]
     groups: Collection[str]
-    """The groups for which it has committed offsets."""
+    """The groups for which the application has committed offsets."""
     committed: Mapping[str, Collection[Position]]
     """By topic, the records that the application's groups would not get again."""
     logs: Mapping[str, TopicLog]
-    """The topics of the command, and those that it has read or written, unless they are deleted or unreadable."""
+    """The named topics, and all that the application has read or written, unless they are deleted or unreadable."""
     unreadable: Mapping[str, str]
     """By topic, why its records could not be decoded."""
     lines: Sequence[Entry]
@@ -216,25 +216,25 @@ class Ledger:
     input_topics: Collection[str]
     outputs: Outputs
     has_refetched: bool = False
-    """Whether it got a record twice, from the input or a topic between two stages."""
+    """Whether the application got a record twice, from the input or a topic between two stages."""
     endless_topics: Collection[str] = ()
     """The topics that a service goes on writing without input, as for a heartbeat."""
     missing_topics: Collection[str] = ()
-    """The topics that it has asked for, and that do not exist."""
+    """The topics that the application has asked for, and that do not exist."""
     notes: Sequence[str] = ()
     """Sentences about how the runner has adapted to the application."""
     before_rerun: Ledger | None = None
     """If the application ran once more without faults, the ledger until then."""
     commits: Sequence[Commit] = ()
-    """Those that took effect, in their order."""
+    """The commits that took effect, in their order."""
     deliveries: Collection[Point] = ()
     """The fetches that have returned records."""
     interventions: Sequence[Intervention] = ()
     has_setup: bool = False
     latest_remedy: str | None = None
-    """If it starts at the latest offset, a clause on how the runner got the input to it."""
+    """If the application starts at the latest offset, a clause on how the runner has made it read the input."""
     call_logs: Sequence[CallLog] = ()
-    """Its calls to each dependency."""
+    """The application's calls to each dependency."""
     http_output: Sequence[Entry] = ()
     caller: ClientResult | None = None
     """The result of ``--input-command``, which has no exit code if it has not ended."""
@@ -251,7 +251,7 @@ class Ledger:
 
     @cached_property
     def apis(self) -> set[str]:
-        """The APIs of its requests."""
+        """The APIs of the application's requests."""
         return {request.api for request in self.requests}
 
     @property
@@ -267,7 +267,7 @@ class Ledger:
 
     @property
     def acks(self) -> set[int]:
-        """The values of ``acks`` in its Produce requests."""
+        """The values of ``acks`` in the application's Produce requests."""
         return collect_acks(self.requests)
 
     @property
@@ -277,7 +277,7 @@ class Ledger:
 
     @property
     def stop(self) -> ServiceStop | None:
-        """How the runner has stopped the last attempt, if it has."""
+        """How the runner has stopped the last attempt, or none if that attempt has ended otherwise."""
         return self.attempts[-1].stop
 
     @property
@@ -296,7 +296,7 @@ class Ledger:
 
     @property
     def has_ended_early(self) -> bool:
-        """Whether it has exited with work left, and so ran once more."""
+        """Whether the application has exited with work left, and so ran once more."""
         earlier = self.before_rerun
         if earlier is None or earlier.stop is not None:
             return False
@@ -311,7 +311,7 @@ class Ledger:
 
     @property
     def rerun_output_count(self) -> int:
-        """How many of those the further run has added."""
+        """The number of records and lines that the further run has added to the output."""
         return 0 if self.before_rerun is None else self.output_count - self.before_rerun.output_count
 
     @cached_property
@@ -353,7 +353,7 @@ class Ledger:
         return record.entry.position in self.fetched.get(record.topic, ())
 
     def is_committed(self, record: Input) -> bool:
-        """Whether its groups would not get an input record again. Nobody repeats an accepted call."""
+        """Whether the application would not get an input again. Nobody repeats an accepted call."""
         return record.topic == ACCEPTED_CALLS or record.entry.position in self.committed.get(record.topic, ())
 
     def find_commit(self, record: Input) -> Point | None:
@@ -365,19 +365,19 @@ class Ledger:
 
     @property
     def has_unread_records(self) -> bool:
-        """Whether its groups would get records in a further run, from the input or a topic between two stages."""
+        """Whether a further run would get records, from the input or a topic between two stages."""
         topics = self.logs.keys() & {*self.input_topics, *self.fetched}
         return any(len(self.committed.get(topic, ())) < len(self.logs[topic].entries) for topic in topics)
 
     @property
     def has_aborted(self) -> bool:
-        """Whether it has aborted a transaction."""
+        """Whether the application has aborted a transaction."""
         endings = [request.body for request in self.requests if request.api == "EndTxn"]
         return any(not getattr(ending, "committed", True) for ending in endings)
 
     @property
     def may_have_committed_early(self) -> bool:
-        """Whether it was restarted, and no transaction ties its offsets to all of its output."""
+        """Whether the application was restarted, and no transaction ties its offsets to all of its output."""
         has_other_output = self.outputs.is_external or not self.has_output_topic
         return len(self.attempts) > 1 and (has_other_output or "OffsetCommit" in self.apis)
 

@@ -63,7 +63,7 @@ class DeliverySettings(NamedTuple):
     service: bool = False
     """Whether the application runs until it is stopped."""
     quiet_time: float | None = None
-    """The seconds without reads and writes after which a service is done. By default, its first run shows that."""
+    """The seconds without reads and writes after which a service is done. By default, the runner measures that."""
     input_topic: Sequence[str] | None = None
     """The fixed names of the topics that get the input."""
     output_topic: Sequence[str] | None = None
@@ -109,7 +109,7 @@ class DeliverySettings(NamedTuple):
         return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
 
     def list_dependencies(self) -> list[Dependency]:
-        """Return those of ``dependency`` and ``output_http``. Raises `OptionError`."""
+        """Return the servers of ``dependency`` and ``output_http``. Raises `OptionError`."""
         return parse_dependencies(self._read_names("dependency"), self.output_http)
 
     def fails_on(self, code: RiskCode) -> bool:

@@ -34,12 +34,12 @@ class Outputs(NamedTuple):
 
     @property
     def keyed_sources(self) -> list[str]:
-        """Those whose records have a key and an order."""
+        """The outputs whose records have a key and an order."""
         return [*self.topics, HTTP_OUTPUT] if self.has_http else list(self.topics)
 
     @property
     def sources(self) -> list[str]:
-        """Those, and `LINES` if lines are compared."""
+        """All outputs, including `LINES` if lines are compared."""
         return [*self.keyed_sources, LINES] if self.has_command or self.is_printed else self.keyed_sources
 
     def label(self, source: str, text: str) -> str:

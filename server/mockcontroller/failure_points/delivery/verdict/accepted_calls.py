@@ -1,4 +1,4 @@
-"""Follows the calls of ``--input-command``. A fault changes which are accepted, so each needs its own id."""
+"""Follows the calls of ``--input-command``. A fault changes which calls are accepted, so each call needs an id."""
 
 from __future__ import annotations
 
@@ -15,25 +15,28 @@ if TYPE_CHECKING:
 
 
 def list_unaccepted_calls(ledger: Ledger, baseline: Baseline) -> list[Input]:
-    """Return the calls that only the run without faults has printed. They have no offset."""
+    """Return the calls that the caller has printed only in the run without faults. Such a call has no offset."""
     accepted_ids = {_read_id(call, baseline) for call in ledger.accepted_calls}
     calls = [call for call in baseline.first.ledger.accepted_calls if _read_id(call, baseline) not in accepted_ids]
     return [Input(ACCEPTED_CALLS, call.entry._replace(offset=NO_OFFSET)) for call in calls]
 
 
 def has_rejected_last_calls(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether the service may never have recovered. A fault at the last write explains one such call."""
+    """Return whether the last two calls have failed, so that the service may never have recovered.
+
+    A fault at the last write explains the failure of one call.
+    """
     last_values = {call.entry.value for call in baseline.first.ledger.accepted_calls[-2:]}
     return len(last_values.intersection(call.entry.value for call in list_unaccepted_calls(ledger, baseline))) > 1
 
 
 def is_unaccepted(record: Input) -> bool:
-    """Whether an input is a call that the caller has not printed."""
+    """Return whether an input is a call that the caller has not printed."""
     return record.topic == ACCEPTED_CALLS and record.entry.offset == NO_OFFSET
 
 
 def find_tracing_gap(baseline: Baseline) -> str | None:
-    """Return a clause on why the runs without faults do not show which outputs each call has, if they do not."""
+    """Return why the runs without faults do not show the outputs of each call, or ``None`` if they show them."""
     calls = baseline.first.ledger.accepted_calls
     if not calls:
         return None
@@ -63,7 +66,7 @@ def _shares_id(call: Input, baseline: Baseline) -> bool:
 
 
 def _read_id(call: Input, baseline: Baseline) -> object:
-    """Return the parts of a line that the outputs repeat. The rest may vary, as a time does."""
+    """Return the parts of a line that the outputs repeat. The rest of the line may vary, as a time does."""
     links = filter(None, (baseline.call_links.get(source) for source in baseline.outputs.sources))
     return tuple(frozenset(list_parts(call.entry, link.input_path)) for link in links)
 

@@ -1,4 +1,4 @@
-"""Compares what was acknowledged in a run with what is stored after it. That needs no other run."""
+"""Compares the records that were acknowledged in a run with the stored ones. This check needs no other run."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ class RecordState(enum.Enum):
 
     STORED = enum.auto()
     CLEANED = enum.auto()
-    """Compaction or retention has removed its offset."""
+    """Compaction or retention has removed the record."""
     DELETED = enum.auto()
-    """The application has deleted its offset or its topic."""
+    """The application has deleted the record, or the whole topic."""
     UNREADABLE = enum.auto()
     LOST = enum.auto()
 
@@ -31,7 +31,7 @@ class AcknowledgedRecord(NamedTuple):
 
 
 class Account:
-    """The state of each acknowledged record of a ledger, and the output that follows from it."""
+    """The state of each acknowledged record of a ledger, and the outputs of that run."""
 
     def __init__(self, ledger: Ledger) -> None:
         self.ledger = ledger
@@ -48,14 +48,17 @@ class Account:
             for source, entries in self.outputs.items()
             for entry in entries
         ]
-        """All of those, with texts that tell their topics apart."""
+        """The records and lines of all outputs, with texts that name their topics."""
 
     def select(self, *states: RecordState) -> list[AcknowledgedRecord]:
         """Return the records in these states."""
         return [record for record in self.records if record.state in states]
 
     def list_entries(self, topic: str) -> list[Entry]:
-        """Return the lines, or a topic's records in order. Cleaned ones count, since the broker cleans at any time."""
+        """Return the lines, or the records of a topic in their order.
+
+        A record that compaction or retention has removed still counts, since the broker cleans a log at any time.
+        """
         if topic == LINES:
             return list(self.ledger.lines)
         if topic == HTTP_OUTPUT:

@@ -34,12 +34,12 @@ _COMMIT_SAMPLE_SIZE = 2000
 
 
 class Baseline:
-    """The accounts of both runs, and the settings that say what another run must have in common with them."""
+    """The accounts of both runs without faults, and the settings by which another run is compared with them."""
 
     def __init__(self, first: Ledger, second: Ledger, settings: DeliverySettings) -> None:
         self.settings = settings
         self.varying_topics: list[str] = []
-        """The topics that would be judged, if the runs agreed on them."""
+        """The topics that would be judged, if the two runs had the same records there."""
         self.has_named_topics = bool(first.outputs.topics)
         self.outputs = first.outputs
         if self.outputs.is_undecided:
@@ -65,28 +65,31 @@ class Baseline:
         }
 
     def _count_processed(self) -> int:
-        """Return the number of records that cause calls. One that is filtered usually causes none."""
+        """Return the number of inputs that cause calls. An input that is filtered usually causes none."""
         traced_count = sum(map(self.traces.has_output, self.traces.routes))
         return traced_count or len(self.list_work(self.first.ledger)) or self.record_count
 
     @cached_property
     def work_topics(self) -> set[str]:
-        """The input topics whose records give the output. One without commits beside others is a lookup table."""
+        """The input topics whose records cause the output.
+
+        If the application commits only some of its input topics, the others are taken for lookup tables.
+        """
         ledger = self.first.ledger
         topics = {record.topic for record in ledger.input_records}
         committed_topics = {topic for topic in topics if ledger.committed.get(topic)}
         return {ACCEPTED_CALLS, *(committed_topics or topics)}
 
     def list_work(self, ledger: Ledger) -> list[Input]:
-        """Return the inputs of a run in those topics."""
+        """Return the inputs of a run that are not in a lookup table."""
         return [record for record in ledger.inputs if record.topic in self.work_topics]
 
     def list_uncommitted(self, ledger: Ledger) -> list[Input]:
-        """Return those of them that its groups would get again."""
+        """Return the inputs outside lookup tables that the application would get again after a run."""
         return [record for record in self.list_work(ledger) if not ledger.is_committed(record)]
 
     def is_backlog_unusual(self, ledger: Ledger) -> bool:
-        """Whether a run leaves more inputs uncommitted than the first."""
+        """Return whether a run leaves more inputs uncommitted than the first run without faults."""
         return len(self.list_uncommitted(ledger)) > len(self.list_uncommitted(self.first.ledger))
 
     @cached_property
@@ -127,7 +130,10 @@ class Baseline:
 
     @cached_property
     def call_links(self) -> dict[str, Link]:
-        """The links from the lines of ``--input-command``. Each output must have their ids, so that is no chance."""
+        """The links from the lines of ``--input-command``.
+
+        The user must give each call an id that reaches each judged output, so a link to such an output is certain.
+        """
         calls = self.second.ledger.accepted_calls
         links = {source: find_link(calls, self.first.list_entries(source)) for source in self.links if calls}
         return {
@@ -138,24 +144,25 @@ class Baseline:
 
     @cached_property
     def traces(self) -> Traces:
-        """Those of the first run."""
+        """The traces of the first run's inputs."""
         return Traces(self.links, self.call_links, self.list_work(self.first.ledger), self.first.outputs)
 
     @cached_property
     def routes(self) -> set[Route]:
-        """The different routes of its inputs."""
+        """The different routes of the first run's inputs."""
         return set(self.traces.routes.values())
 
     @cached_property
     def inputs_without_output(self) -> set[Input]:
-        """Its traceable inputs that lack an output."""
+        """The traceable inputs of the first run that lack an output."""
         return set(self.traces.list_without_output(self.routes))
 
     @cached_property
     def waiting_inputs(self) -> set[Input]:
-        """The inputs that it leaves to a later process, as when they do not fill a batch.
+        """The inputs that the first run leaves to a later process, as when they do not fill a batch.
 
-        An offset shows that only if the application commits any, and keeps its group.
+        An uncommitted input shows such a wait only if the application commits any offset, and has the same group in
+        each run.
         """
         first, second = self.ledgers
         if set(first.groups).isdisjoint(second.groups) or not any(map(first.is_committed, first.inputs)):
@@ -168,7 +175,10 @@ class Baseline:
 
     @cached_property
     def max_waiting_count(self) -> int:
-        """How many inputs a run may leave like that: as many as this one, or too few for its largest commit."""
+        """How many inputs may wait for a full batch in another run.
+
+        That is as many as wait in the first run, or one less than its largest commit has covered.
+        """
         if not self.waiting_inputs:
             return 0
         ledger = self.first.ledger
@@ -199,7 +209,7 @@ class Baseline:
         return OutputDifference.of(actual, expected)
 
     def differs_only_in_earlier_values(self, account: Account) -> bool:
-        """Whether ``--compare last`` would find no difference in a run that differs."""
+        """Return whether ``--compare last`` would find no difference in a run that differs."""
         sources = [source for source in self.outputs.sources if any(self.compare_texts(source, account))]
         pairs = [(self.first.outputs[source], account.outputs[source]) for source in sources]
         # The requests to one path share a key, but the last does not replace the others.

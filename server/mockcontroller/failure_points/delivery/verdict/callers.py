@@ -32,7 +32,10 @@ def is_default_rejection(case: Case, ledger: Ledger, baseline: Baseline) -> bool
 
 
 def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether anybody can have learnt of the failure. A service with a setup is taken to get its work from that."""
+    """Return whether any caller can have learnt of the failed write.
+
+    A service with ``--setup`` is taken to get its work from that command, as an outbox does, and so has no caller.
+    """
     if baseline.settings.service:
         return not ledger.has_setup
     # What a further run prints, such as that nothing is left, is no response to the caller.
@@ -48,7 +51,10 @@ def list_new_lines(output: str, baseline: Baseline) -> list[str]:
 
 
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether it has printed anything unusual. A time is usual, and so is a number that varies without faults too."""
+    """Return whether the application has printed anything unusual.
+
+    A time is not unusual, and neither is a number that differs between the two runs without faults.
+    """
     first, second = map(_read_numbers, baseline.ledgers)
     return any(
         first.get(place) == second.get(place) and not numbers <= first.get(place, set())
@@ -57,7 +63,7 @@ def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def _read_numbers(ledger: Ledger) -> dict[tuple[str, int], set[str]]:
-    """Return the printed numbers by the form of their line and their place in it. Place 0 stands for the line."""
+    """Return the printed numbers by the form of their line and their position. Position 0 is the line itself."""
     numbers = defaultdict(set)
     output = "\n".join(attempt.result.output for attempt in ledger.attempts)
     output = _TIME.sub("", _CLIENT_LOG_LINE.sub("", output))

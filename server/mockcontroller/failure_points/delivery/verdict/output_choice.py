@@ -58,12 +58,12 @@ def list_side_topics(ledger: Ledger) -> set[str]:
 
 
 def is_state_topic(topic: str) -> bool:
-    """Whether a stream processor keeps the topic for itself."""
+    """Return whether a stream processor keeps the topic for itself."""
     return _STATE_TOPIC.search(topic) is not None
 
 
 def _is_candidate(topic: str, ledger: Ledger, settings: DeliverySettings) -> bool:
-    """Whether agreement on a topic is more than chance, so that a fault must not change it."""
+    """Return whether equal records in a topic are more than chance, so that a fault must not change them."""
     if topic in ledger.input_topics or is_state_topic(topic):
         return False
     # Before the aggregation, the last value of a key depends on how the input's partitions interleave.

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether only a further run can show if records are lost: some are missing, or a service has stalled."""
+    """Return whether only a further run can show if records are lost: some are missing, or a service has stalled."""
     findings = compare_with_baseline(Account(ledger), baseline)
     if (findings.interruption and not findings.has_uncovered_record) or only_retries_bad_records(
         ledger, findings.fates
@@ -41,7 +41,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
-    """Whether its last process was such a restart already, and has left nothing to another."""
+    """Return whether the last process already ran without faults, and has left no work to a further one."""
     if ledger.second_instance is not None:
         return False
     has_had_time = ledger.stop.has_awaited_retry if ledger.stop is not None else not baseline.settings.service
@@ -67,7 +67,7 @@ def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
 
 
 def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
-    """Return those to which the further run has written what a whole run does."""
+    """Return the outputs to which the further run has written as much as a whole run does."""
     before = Account(ledger.before_rerun or ledger)
     after = Account(ledger)
     rewritten = set()
@@ -93,6 +93,6 @@ def _count_results(account: Account, source: str, baseline: Baseline) -> Counter
 
 
 def may_skip_records(ledger: Ledger) -> bool:
-    """Whether a service that seemed to stall may only have lacked further input, whose commit would skip records."""
+    """Return whether a service that seemed to stall may go on with further input, and then commit past records."""
     stop = None if ledger.before_rerun is None else ledger.before_rerun.stop
     return stop is not None and stop.may_go_on

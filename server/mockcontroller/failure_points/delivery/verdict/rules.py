@@ -1,23 +1,23 @@
 """The table of every rule by which a missing record does not make a case wrong.
 
-A record is *missing* if an output has it in a run without faults, and lacks it in the judged run. The *link* of an
-output is certain if its records repeat an id of their inputs, such as an order number. A record is then missing only
-if that id does not arrive, however the ids are grouped. A record that has the usual ids and another text is not
-missing, but unexpected. Without a certain link, a record is missing if its text does not arrive, and its input is not
-known.
+A record is *missing* if an output has it in the two runs without faults, and lacks it in the judged run. The input of a
+missing record is *known* if the output has a certain link: its records repeat an id of their inputs, such as an order
+number. Such a record is missing only if its id does not arrive, however the ids are grouped. In any other output, a
+record is missing if its text does not arrive.
 
 The rules are tried from the top. The first rule that covers a missing record gives the input of that record its fate.
 If no rule covers a missing record, the record is lost and the case is wrong. A record that a broker has acknowledged
 and not stored is always lost, whatever the rules say.
 
 A rule without a risk relies on a fact of the run. A rule that guesses has a risk, which the report shows, and which
-fails the trial only with ``--fail-on``. If a rule with a risk gives the fate ``lost``, the outcome is ``lost`` too,
-but the case is not wrong.
+fails the trial only with ``--fail-on``. So a case can have the outcome ``lost`` and not be wrong.
 
-Most rules cover one record. Where the input of a record is not known, a rule may cover all such records of one output
-as a *share*. The share of an input is the number of records that an average input has in that output, rounded up. If
-more records are missing than the shares of the inputs that have a dead letter, have expired or wait, then the rule
-covers none of them.
+A *dead letter* is a record that another topic has gained after a failed write or a bad record, and that contains the
+whole value of an input or of a missing record. A *bad record* is a tombstone or an undecodable record in the input.
+
+Some rules also cover records whose inputs are not known, by their number. Each input that has a dead letter, has
+expired, or rightly stays uncommitted accounts for one *share*: as many records as an average input has in that output,
+rounded up. If the sum of these shares is less than the number of such missing records, none of them is covered so.
 """
 
 from __future__ import annotations
@@ -142,33 +142,33 @@ UNJUDGED_INPUT = Rule(
     "unjudged-input",
     fate=None,
     risk=RiskCode.NO_OUTPUT,
-    condition="The topic is not judged, and the application has given up no write of the record. But the topic lacks "
-    "the id of an input that has all its other records.",
+    condition="The topic is not among the judged outputs, and no write of the record has failed. But the topic lacks "
+    "the id of an input that has all its other records. Only the user knows whether each input must be there.",
     select=_select_unjudged_inputs,
 )
 UNJUDGED_TOPIC = Rule(
     "unjudged-topic",
     fate=None,
     risk=None,
-    condition="The topic is not judged, and the application has given up no write of the record. Such a topic may hold "
-    "state or statistics, which a restart changes. A warning names the topic.",
+    condition="The topic is not among the judged outputs, and no write of the record has failed. Such a topic may "
+    "hold state or statistics, which a restart changes. A warning names the topic.",
     select=lambda records, _: [record for record in records if not record.is_required],
 )
 CHANGED_OUTPUT = Rule(
     "changed-output",
     fate=Fate.NOT_TRACEABLE,
     risk=None,
-    condition="The output has no certain link, and has at least as many new records as missing ones. The input had "
-    "other offsets or further records, or its order of arrival matters, so the texts may rightly differ. The case does "
-    "not count, and its outcome is `not-met`.",
+    condition="The output has no certain link, and has at least as many new records as missing ones. The run also had "
+    "a reason for other texts: other offsets, additional input records, or a control that differs too. A loss cannot "
+    "be told from a change then, so the case does not count, and its outcome is `not-met`.",
     select=lambda records, evidence: records if find_untraced_change(records[0].source, evidence) else [],
 )
 DEAD_LETTER = Rule(
     "dead-letter",
     fate=Fate.DEAD_LETTER,
     risk=None,
-    condition="After a failed write or a bad record, another topic has gained the whole value of the record or of its "
-    "known input. The application does not read that topic. One dead letter restores a value once.",
+    condition="A dead letter has the value of the record, or that of its known input. The application does not read "
+    "the topic of that letter, so the letter stays there for an operator. Two equal records need two letters.",
     select=lambda records, evidence: _select_letters(records, evidence, LetterKind.FINAL),
 )
 FAILED_CALL = Rule(
@@ -223,24 +223,25 @@ PENDING_RETRY = Rule(
     "pending-retry",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCHECKED_DEAD_LETTER,
-    condition="The dead letter is in a topic that the application reads, and is not committed there. That topic is no "
-    "final destination, and the run has ended before the retry.",
+    condition="A dead letter has the value of the record or of its known input, but the application reads that topic "
+    "and has not committed the letter. The run has ended before the retry, so nothing shows that the retry works.",
     select=lambda records, evidence: _select_letters(records, evidence, LetterKind.PENDING),
 )
 UNCHECKED_DEAD_LETTER = Rule(
     "unchecked-dead-letter",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCHECKED_DEAD_LETTER,
-    condition="A dead letter may restore the record, but may match by chance, or the application has consumed it. This "
-    "rule also covers shares, if any of their inputs has a dead letter.",
+    condition="A dead letter has the value of the record or of its known input, but that match may be chance, or the "
+    "application has consumed the letter and may have dropped it. This rule also covers shares, if any input has a "
+    "dead letter.",
     select=_select_unchecked_letters,
 )
 UNPROCESSED_SHARE = Rule(
     "unprocessed-share",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.NO_OUTPUT,
-    condition="The inputs of the records are not known. The records fit into the shares of the inputs that have "
-    "expired or that wait for a full batch.",
+    condition="The inputs of the records are not known, and the records fit into the shares of the inputs that have "
+    "expired or that wait for a full batch. A lost record could hide among those.",
     select=lambda records, evidence: _select_share(records, evidence, lambda _: True),
 )
 OTHER_FORM = Rule(
@@ -255,35 +256,38 @@ QUIET_AT_BAD_RECORD = Rule(
     "quiet-at-bad-record",
     fate=Fate.LOST,
     risk=RiskCode.BAD_RECORD,
-    condition="The service has got a bad record and is quiet, and has committed none of the missing inputs. The last "
-    "input of a partition may be among them, so the service may be stuck. The outcome is `hung`, but the case is not "
-    "wrong.",
+    condition="The service does not commit offsets as it goes, and is idle after a bad record. It has committed none "
+    "of the missing inputs, and the last input of a partition may be among them. Nothing then shows whether it is "
+    "stuck or has dropped them. The outcome is `hung`, but the case is not wrong.",
     select=lambda records, evidence: records if has_stopped_without_offsets(records, evidence.ledger) else [],
 )
 WRONG_CONTROL = Rule(
     "wrong-control",
     fate=Fate.LOST,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="A *control* gets the input in the same parts as the case, and no fault. The record is missing in a "
-    "control, or in a case whose control is wrong too. A service may drop late records on purpose, so the case is "
-    "`not-met`. After a failure or a hang, this rule covers only committed inputs.",
+    condition="A case that writes its input in several parts is checked by a *control*, which gets the same parts and "
+    "nothing unusual. The control's output differs from the usual one too, so the fault is not to blame, and the "
+    "outcome is `not-met`. A service may drop late records on purpose. If the run has failed or hung, this rule "
+    "covers only committed inputs.",
     select=_select_in_wrong_control,
 )
 UNFINISHED = Rule(
     "unfinished",
     fate=Fate.LOST,
     risk=None,
-    condition="The last process has failed or hung, so a later one might still deliver the record. The outcome is "
-    "`failed` or `hung`, and that outcome decides whether the case is wrong. After a stop at a bad record, a committed "
-    "input is covered only if it may wait in an inbox, a join or a further stage.",
+    condition="The last process has failed or hung, so a later one might still deliver the record. The report calls "
+    "the record missing. The outcome `failed` or `hung` is wrong by itself, unless one of the stops above or an "
+    "endless fault explains it. After a stop at a bad record, a committed input is covered only if it may still wait "
+    "inside the service, as in a join or between two stages.",
     select=_select_unfinished,
 )
 TOLD_CALLER = Rule(
     "told-caller",
     fate=Fate.LOST,
     risk=RiskCode.FAILED_WRITE,
-    condition="A default case has rejected a write of an application that has no input. The application may have told "
-    "its caller: a command has failed or printed something unusual, or a service has no `--setup`.",
+    condition="A case that `--faults` does not name has rejected a write of an application that has no input. The "
+    "application may have told its caller, which can send the record again: a command has failed or printed something "
+    "unusual, or a service does not get its work from `--setup`.",
     select=_select_told_to_caller,
 )
 BEST_EFFORT_TOPIC = Rule(

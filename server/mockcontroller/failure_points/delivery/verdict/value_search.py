@@ -23,11 +23,11 @@ from mockcontroller.failure_points.delivery.model.parts import (
 _WORD = re.compile(rb"[0-9A-Za-z]+")
 _SMALL_NUMBER = re.compile(rb"[0-9]{1,3}")
 _BOOKKEEPING_NAME = re.compile("key|offset|partition|attempt|retr|count|code", re.IGNORECASE)
-"""A field or header of such a name is about a record, and does not hold it."""
+"""A field or header with such a name describes a record, and does not contain the record's value."""
 
 
 class Hit(NamedTuple):
-    """A record that has a value. It is not certain if a small number may be there by chance."""
+    """A record that contains a value. The hit is not certain if that value is a small number, which may be chance."""
 
     entry: Entry
     is_certain: bool
