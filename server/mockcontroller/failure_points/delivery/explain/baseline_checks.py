@@ -130,4 +130,6 @@ def _advise_on_difference(baseline: Baseline, source: str, findings: Findings) -
     if source == LINES:
         remedy = "compare only a part of each line with --compare-pattern REGEX, or use --output-command"
     advice = [f"if a part varies, such as a time, {remedy}", "if it has local state, put that in {work_dir}"]
-    return [COMPARE_IDS_ADVICE, *advice] if differs_only_beside_ids(findings, baseline) else advice
+    return (
+        [COMPARE_IDS_ADVICE, *advice] if differs_only_beside_ids(findings, baseline, is_without_faults=True) else advice
+    )

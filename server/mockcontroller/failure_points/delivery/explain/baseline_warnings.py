@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
+from mockcontroller.failure_points.delivery.model.output import format_examples
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
@@ -114,10 +115,7 @@ def _warn_of_output(baseline: Baseline) -> Iterator[str]:
     }
     repeated_count = output_count - len(distinct)
     if baseline.settings.compares_ids:
-        yield (
-            "only the ids of the inputs were judged, so a wrong value, or a duplicate in place of a lost record, goes "
-            "unnoticed"
-        )
+        yield _warn_of_ignored_texts(baseline)
     elif repeated_count:
         yield (
             f"{repeated_count:,} of the {output_count:,} compared records equal an earlier one, so a duplicate can "
@@ -132,6 +130,23 @@ def _warn_of_output(baseline: Baseline) -> Iterator[str]:
             f"{format_count(len(ledger.fetched_inputs), 'input record')}, so a loss can go unnoticed; if the results "
             "go to a file or a database, let --output-command print a line for each"
         )
+
+
+def _warn_of_ignored_texts(baseline: Baseline) -> str:
+    warning = (
+        "only the ids of the inputs were judged, so a wrong value, or a duplicate in place of a lost record, goes "
+        "unnoticed"
+    )
+    ignored = count_texts(
+        entry
+        for source, entries in baseline.first.outputs.items()
+        for entry in entries
+        if not baseline.traces.indexes[source].list_mentions(entry)
+    )
+    if not ignored:
+        return warning
+    records = format_count(ignored.total(), "record")
+    return f"{warning}; so does the loss of {records} without an id: {format_examples(ignored)}"
 
 
 def _hardly_depends_on_input(account: Account) -> bool:

@@ -16,7 +16,8 @@ if TYPE_CHECKING:
 
 COMPARE_IDS_ADVICE = (
     "each id has arrived, and only numbers or lines without an id differ; if those are times, serial numbers or "
-    "footers, use --compare id, with which a wrong value, or a duplicate in place of a lost record, goes unnoticed"
+    "footers, use --compare id, which checks no line without an id, and with which a wrong value, or a duplicate in "
+    "place of a lost record, goes unnoticed"
 )
 
 _MAX_CHANGES = 2
@@ -24,9 +25,13 @@ _MAX_COMMON_LENGTH = 80
 _UP_TO_LAST_FIELD = re.compile(r".*[,{]", re.DOTALL)
 
 
-def differs_only_beside_ids(findings: Findings, baseline: Baseline) -> bool:
+def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_without_faults: bool = False) -> bool:
     """Return whether a run has unexpected records, all of which ``--compare id`` would rightly ignore."""
-    if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
+    if findings.has_uncovered_record or findings.has_wrong_content or not findings.difference.unexpected:
+        return False
+    has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
+    # A changed number may be the only trace of an input whose id reaches no output, as in a customer's total.
+    if has_input_without_output and any(change.has_id for change in findings.changes) and not is_without_faults:
         return False
     return not baseline.settings.ordered and not baseline.list_untraced_outputs()
 

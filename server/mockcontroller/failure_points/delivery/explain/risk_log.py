@@ -187,7 +187,7 @@ class RiskLog:
             clauses.append(f"at {self._format_cases(RiskCode.NO_OUTPUT)}, {_list_inputs(self._newly_without_output)}")
         if names := self._format_cases_of(rules.UNPROCESSED_SHARE):
             clauses.append(
-                f"at {names}, missing records have no id, and were taken for those of expired or waiting inputs"
+                f"at {names}, missing records of unknown inputs were taken for those of expired or waiting ones"
             )
         if not clauses:
             return None

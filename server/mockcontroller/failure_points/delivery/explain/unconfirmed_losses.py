@@ -34,15 +34,16 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
         names = format_list(list(dict.fromkeys(sighting.case_name for sighting in group)), MAX_NAMED_CASES)
         if occasion.rule is rules.OTHER_FORM:
             example = shorten(group[0].records[0].substitute or "")
-            yield f"at {names}, only records of an unusual form, such as {example}, have {_list_losses(group)}"
-            yield "check that those records are no error messages"
+            yield f"at {names}, the usual record is absent for {_list_losses(group)}"
+            yield f"other records have the same ids, such as {example}"
+            yield "check that those are neither error messages nor repetitions"
         elif occasion.has_second_instance:
             yield f"in one run with a second instance, the output lacks {_list_losses(group)}"
             yield f"check the commits at a rebalance, and try {names} again"
         else:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since the output also differs without any fault if the input arrives in parts"
-            yield "input arrives in parts in production too, so check that the service drops those on purpose"
+            yield "input arrives in parts in production too, so check that this difference is intended"
 
 
 def _list_losses(sightings: _Sightings) -> str:

@@ -22,12 +22,15 @@ from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 class Mention(NamedTuple):
     """One occurrence of an id in an output.
 
-    ``context`` tells the records of one input apart, such as its debit and its credit. It is the compared text of the
-    record, or in a batch that of the input's own item.
+    The other fields are the *context*, which tells the records of one input apart, such as its debit and its credit.
     """
 
     id: str
-    context: object
+    text: str = ""
+    """The compared text of the record, or in a batch the input's own item."""
+    position: int = 0
+    """The number of ids before this one in that text."""
+    batch_key: bytes | None = None
 
 
 class InputIndex:
@@ -42,6 +45,7 @@ class InputIndex:
         self.ids: dict[Input, list[str]] = {}
         """The ids of each input that has the linked part."""
         self._paths = list(dict.fromkeys(each.output_path for each in links))
+        self._names_others = any(each.names_others for each in links)
         self._word_sets = [each.words for each in links]
         self._inputs_by_id: dict[str, list[Input]] = defaultdict(list)
         self._mentions: dict[object, list[Mention]] = {}
@@ -73,18 +77,19 @@ class InputIndex:
         return self.list_inputs(self.find_ids(*outputs))
 
     def has_usual_words(self, output: Entry) -> bool:
-        """Return whether each plain word of a record also occurs in the input, or in the output without faults."""
-        return all(any(word in words for words in self._word_sets) for word in collect_plain_words(output))
+        """Return whether each plain word of a record's value occurs in the input, or in the usual output."""
+        record_words = collect_plain_words(decode_text(output.value or b""))
+        return all(any(word in words for words in self._word_sets) for word in record_words)
 
     def _read_mentions(self, output: Entry) -> list[Mention]:
         ids = self._read_ids(output)
         items = split_batch(decode_text(output.value or b""), set(ids), self._read_ids_of_item)
         mentions = [
-            Mention(text, (output.key, item.text, position)) for item in items for position, text in enumerate(item.ids)
+            Mention(text, item.text, position, output.key) for item in items for position, text in enumerate(item.ids)
         ]
         if mentions and {mention.id for mention in mentions}.issuperset(ids):
             return mentions
-        return [Mention(text, (output.text, position)) for position, text in enumerate(ids)]
+        return [Mention(text, output.text, position) for position, text in enumerate(ids)]
 
     def _read_ids_of_item(self, value: str) -> list[str]:
         return self._read_ids(Entry("", value=value.encode("utf-8", "surrogateescape")))
@@ -92,14 +97,18 @@ class InputIndex:
     def _read_ids(self, output: Entry) -> list[str]:
         """Return the ids at the linked place of a record, or else those at any place.
 
-        An application that splits a failed batch may send the ids in another form. But an error message names an id
-        too, so a record with unusual words counts only if it has the id at the linked place.
+        An application that splits or merges batches may send the ids in another form. But an error message names an id
+        too, so a record with unusual words counts only for the ids at the linked place.
         """
         texts = [text for path in self._paths if path != ANYWHERE for text in list_parts(output, path)]
-        if ids := [text for text in texts if text in self._inputs_by_id]:
-            return ids
-        if ANYWHERE not in self._paths and not self.has_usual_words(output):
-            return []
+        linked_ids = [text for text in texts if text in self._inputs_by_id]
+        if linked_ids and self._names_others:
+            return linked_ids
+        ids = self._read_ids_anywhere(output)
+        has_further_ids = set(ids) > set(linked_ids)
+        return ids if has_further_ids and (ANYWHERE in self._paths or self.has_usual_words(output)) else linked_ids
+
+    def _read_ids_anywhere(self, output: Entry) -> list[str]:
         parts = [part for part in iter_parts(output) if part[1] in self._inputs_by_id]
         parts = [(path, text) for path, text in parts if not may_occur_by_chance(text)]
         # The key of a batch is often the id of its first item, which depends on the grouping.

@@ -15,6 +15,7 @@ from mockcontroller.failure_points.delivery.model.parts import (
     VALUE,
     PartPath,
     collect_plain_words,
+    decode_text,
     iter_parts,
     list_parts,
 )
@@ -38,7 +39,9 @@ class Link(NamedTuple):
     is_certain: bool = False
     """False if the match may be chance, as between the default numbers and a count. Such a link decides nothing."""
     words: frozenset[str] = frozenset()
-    """The plain words of the inputs and of the output. A record with any other word may be an error message."""
+    """The plain words in the values of inputs and outputs. A record with another word may be an error message."""
+    names_others: bool = False
+    """Whether a record can also name an input from which it does not result, as a refund names its payment."""
 
 
 class _Match(NamedTuple):
@@ -69,16 +72,21 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
     def rate(link: Link) -> tuple[object, ...]:
         origins = {match.origin for match in candidates[link]}
         is_text = not all(_NUMBER.fullmatch(match.id) for match in candidates[link])
-        return link.is_certain, len(origins), is_text, link.output_path != ANYWHERE, _keeps_name(link)
+        # A part that is not compared, such as a header, may rightly be absent from a retry.
+        is_compared = all(match.id in sample[match.output_index].text for match in candidates[link])
+        return link.is_certain, len(origins), is_text, is_compared, link.output_path != ANYWHERE, _keeps_name(link)
 
     best_rating = max(map(rate, candidates))
     best_links = [link for link in candidates if rate(link) == best_rating]
     pairings = {frozenset((match.output_index, match.origin) for match in candidates[link]) for link in best_links}
     shortest = min(best_links, key=lambda link: (len(link.input_path) + len(link.output_path), repr(link)))
     entries = [*outputs, *(record.entry for record in inputs)]
-    words = frozenset(word for entry in entries for word in collect_plain_words(entry))
+    words = frozenset(word for entry in entries for word in collect_plain_words(decode_text(entry.value or b"")))
+    names_others = _names_other_inputs(shortest, candidates[shortest], sample)
     # Equally good links contradict each other if a record also names another input, such as its predecessor.
-    return shortest._replace(is_certain=shortest.is_certain and len(pairings) == 1, words=words)
+    return shortest._replace(
+        is_certain=shortest.is_certain and len(pairings) == 1, words=words, names_others=names_others
+    )
 
 
 def is_contradicted(link: Link, inputs: Sequence[Input], outputs: Sequence[Entry]) -> bool:
@@ -108,6 +116,15 @@ def _collect_matches(inputs: Sequence[Input], outputs: Sequence[Entry]) -> dict[
         for (output_path, index), position in places[text].items():
             matches[Link(input_path, output_path)].add(_Match(index, position, text, origins[input_path, text]))
     return matches
+
+
+def _names_other_inputs(link: Link, matches: Collection[_Match], outputs: Sequence[Entry]) -> bool:
+    """Return whether any record has an id outside the linked place, and not also at that place."""
+    ids = {match.id for match in matches if not may_occur_by_chance(match.id)}
+    return link.output_path != ANYWHERE and any(
+        ids.intersection(text for _, text in iter_parts(output)).difference(list_parts(output, link.output_path))
+        for output in outputs
+    )
 
 
 def _is_plausible(matches: Collection[_Match], output_count: int, input_count: int) -> bool:

@@ -8,6 +8,8 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.model.output import mask_numbers
+
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry
 
@@ -46,9 +48,9 @@ def list_parts(entry: Entry, path: PartPath) -> list[str]:
     return [text for other_path, text in iter_parts(entry) if other_path == path]
 
 
-def collect_plain_words(entry: Entry) -> set[str]:
-    """Return the words of a record's key and value that have no digit, and so are no id, number or time."""
-    return {word for data in (entry.key, entry.value) if data for word in _PLAIN_WORD.findall(decode_text(data))}
+def collect_plain_words(text: str) -> set[str]:
+    """Return the words of a text that are no part of an id, a number or a time."""
+    return set(_PLAIN_WORD.findall(mask_numbers(text)))
 
 
 def iter_texts(entry: Entry) -> Iterator[tuple[PartPath, str]]:

@@ -60,8 +60,7 @@ def find_untraced_change(source: str, evidence: Evidence) -> str | None:
     """Return a new text of an output without a certain link, if new texts may stand for all of its missing records."""
     run = evidence.run
     comparison = evidence.comparisons.get(source)
-    may_change = run.ledger.input_log.may_change_outputs or evidence.has_wrong_control
-    if comparison is None or not may_change or run.traces.indexes[source].has_link:
+    if comparison is None or not run.ledger.input_log.may_change_outputs or run.traces.indexes[source].has_link:
         return None
     bad_keys = run.ledger.input_log.bad_keys
     bad_results = {entry.text for entry in run.account.outputs[source] if _shows_bad_record(entry, bad_keys)}

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.delivery.model.output import OutputDifference, mask_numbers
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import list_unaccepted_calls
 from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
-from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids
+from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids, select_without_id
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
 
 if TYPE_CHECKING:
@@ -93,14 +93,16 @@ class ComparedRun:
 
     def _add_records_without_id(self, source: str, comparison: Comparison, index: InputIndex) -> Comparison:
         """Return the comparison of an output by ids, extended by that of its other records by their texts."""
-        expected = [entry for entry in self.baseline.first.outputs[source] if not index.list_mentions(entry)]
-        actual = [entry for entry in self.account.outputs[source] if not index.list_mentions(entry)]
+        usual_entries = self.baseline.first.outputs[source]
+        expected = select_without_id(usual_entries, usual_entries, index)
+        actual = select_without_id(self.account.outputs[source], usual_entries, index)
         difference = OutputDifference.of(actual, expected)
         changes = list(_pair_changes(_select(expected, difference.lost), _select(actual, difference.unexpected)))
         missing_texts = difference.lost - Counter(change.usual.text for change in changes)
         first_number = max((record.number + 1 for record in comparison.missing), default=0)
         missing = self.build_missing_records(source, missing_texts, first_number)
-        if missing and self._traces_each_input(source):
+        # If there are as many such records as inputs, each of them may belong to one input.
+        if missing and len(expected) < len(self.work) and self._traces_each_input(source):
             missing = [record._replace(is_summary=True) for record in missing]
         return comparison._replace(
             missing=[*comparison.missing, *missing],

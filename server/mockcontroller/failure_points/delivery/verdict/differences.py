@@ -32,7 +32,7 @@ class MissingRecord(NamedTuple):
     is_summary: bool = False
     """Whether the record has no id although each input has its own record in that output, as a total does."""
     substitute: str | None = None
-    """The text of a record that has the missing ids among unusual words, and so may be an error message."""
+    """The text of a regrouped record that has these ids, but may be an error message or a repetition."""
     rule: Rule | None = None
     """The first rule that covers the record."""
 

@@ -4,9 +4,13 @@ Each mention of an id in the run without faults is a *need*, which this run must
 distinct needs, such as a debit and a credit. A repeated debit must not make up for a lost credit, so a mention that the
 run without faults has too meets only its own need.
 
-A mention with a new context may meet any open need of its id, since regrouping can change the text around an id. All
-repetitions of that mention then stand for the same need, for the reason above. If the run without faults has a record
-with exactly the same ids, no regrouping explains the new text, and the record is unexpected.
+Regrouping can change the text around an id, so a mention with a new context may meet an open need of its id. If words
+tell the needs of that id apart, the mention meets only a need with its own words. All repetitions of the mention stand
+for the same need, for the reason above. If the run without faults has a record with exactly the same ids, no regrouping
+explains the new text, and the record is unexpected.
+
+The id may be outside the compared text, as in a header. A record without an id then counts as the usual record with the
+same text, since the user has chosen to compare nothing else.
 """
 
 from __future__ import annotations
@@ -14,11 +18,12 @@ from __future__ import annotations
 import enum
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.input_index import InputIndex, Mention
 from mockcontroller.failure_points.delivery.model.output import mask_numbers, quote_text
-from mockcontroller.failure_points.delivery.model.parts import iter_parts
+from mockcontroller.failure_points.delivery.model.parts import collect_plain_words, iter_parts
 from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
 
 if TYPE_CHECKING:
@@ -49,8 +54,19 @@ class _Use(enum.Enum):
 def compare_ids(
     source: str, actual: Sequence[Entry], expected: Sequence[Entry], index: InputIndex, terms: IdTerms
 ) -> Comparison:
-    """Compare the records of an output that have an id. The other records are ignored."""
-    return _IdComparison(source, index, expected, terms).compare(actual)
+    """Compare the records of an output that have an id. `select_without_id` returns the other records."""
+    ignored = set(select_without_id(actual, expected, index))
+    entries = [entry for entry in actual if entry not in ignored]
+    if terms.ignores_texts:
+        entries = list(filter(index.list_mentions, entries))
+    return _IdComparison(source, index, expected, terms).compare(entries)
+
+
+def select_without_id(entries: Sequence[Entry], expected: Sequence[Entry], index: InputIndex) -> list[Entry]:
+    """Return the records that have no id, unless only expected records with an id have the same text."""
+    texts = {entry.text for entry in expected if index.list_mentions(entry)}
+    texts.difference_update(entry.text for entry in expected if not index.list_mentions(entry))
+    return [entry for entry in entries if not index.list_mentions(entry) and entry.text not in texts]
 
 
 class _IdComparison:
@@ -62,6 +78,7 @@ class _IdComparison:
         self._terms = terms
         self._original_ids = terms.original_ids or {}
         self._usual_mentions: dict[tuple[tuple[str, ...], str], list[Mention]] = {}
+        self._needs_by_text: dict[str, list[list[Mention]]] = defaultdict(list)
         self._usual_by_ids: dict[tuple[str, ...], Entry] = {}
         self._usual_by_need: dict[Mention, Entry] = {}
         self._needs_by_id: dict[str, list[Mention]] = defaultdict(list)
@@ -70,7 +87,11 @@ class _IdComparison:
         self._open: Counter[Mention] = Counter()
         self._stand_ins: dict[Mention, Mention] = {}
         """For each mention with a new context, the need that it stands for."""
+        self._stood_for: set[Mention] = set()
         self._substitutes: dict[Mention, str] = {}
+        """For each need that may not really be met, the text of the record that seems to meet it."""
+        self._guessed_texts: dict[str, str] = {}
+        """For each id with several needs that no word tells apart, the first regrouped record that has met one."""
         self._duplicated: Counter[str] = Counter()
         self._unexpected: Counter[str] = Counter()
         self._changes: list[Change] = []
@@ -84,6 +105,8 @@ class _IdComparison:
         entries = [entry for entry in actual if self._index.list_mentions(entry)]
         # The usual mentions meet their own needs first, so that a new mention takes only a need that remains open.
         remainders = [(entry, *self._meet_usual_needs(entry)) for entry in entries]
+        for entry in filterfalse(self._index.list_mentions, actual):
+            self._add_record_without_id(entry)
         for entry, new_mentions, is_repeated in remainders:
             if new_mentions:
                 self._add_new_record(entry, new_mentions, is_repeated=is_repeated)
@@ -106,6 +129,7 @@ class _IdComparison:
             ids = self._list_ids(entry)
             needs = self._usual_mentions.setdefault((ids, entry.text), self._list_mentions(entry))
             self._usual_by_ids.setdefault(ids, entry)
+            self._needs_by_text[entry.text].append(needs)
             self._add_needs(entry, entry.text, needs)
             for original_id in dict.fromkeys(ids):
                 for copy_id in copy_ids[original_id]:
@@ -125,7 +149,7 @@ class _IdComparison:
 
     def _list_mentions(self, entry: Entry) -> list[Mention]:
         mentions = self._index.list_mentions(entry)
-        return [mention._replace(context=None) for mention in mentions] if self._terms.ignores_texts else mentions
+        return [Mention(mention.id) for mention in mentions] if self._terms.ignores_texts else mentions
 
     def _meet(self, need: Mention) -> bool:
         """Meet a need, and return whether it was open."""
@@ -141,14 +165,32 @@ class _IdComparison:
         new_mentions = [mention for mention in mentions if mention not in self._usual_by_need]
         return [] if self._terms.ignores_texts else new_mentions, not all(were_open)
 
+    def _add_record_without_id(self, entry: Entry) -> None:
+        open_records = (needs for needs in self._needs_by_text[entry.text] if all(self._open[need] for need in needs))
+        if needs := next(open_records, None):
+            self._open.subtract(needs)
+        else:
+            self._duplicated[entry.text] += 1
+
     def _stand_in(self, mention: Mention, entry: Entry) -> _Use:
         """Let a mention with a new context meet an open need of its id, if there is one."""
         if mention not in self._stand_ins:
-            needs = [need for need in self._needs_by_id.get(mention.id, ()) if self._open[need]]
+            needs = [need for need in self._list_matching_needs(mention) if self._open[need]]
             if not needs or (self._needs_value and not entry.value):
                 return _Use.SURPLUS
             self._stand_ins[mention] = self._choose_similar(needs, entry)
+            self._stood_for.add(self._stand_ins[mention])
         return _Use.MEETS_NEED if self._meet(self._stand_ins[mention]) else _Use.REPEATS
+
+    def _list_matching_needs(self, mention: Mention) -> list[Mention]:
+        """Return the needs of an id that have the same distinctive words as a mention, or else all its needs."""
+        needs = self._needs_by_id.get(mention.id, [])
+        if len(needs) < 2:
+            return needs
+        word_sets = [collect_plain_words(need.text) for need in needs]
+        distinctive = {word for words in word_sets for word in words if not all(word in other for other in word_sets)}
+        own_words = collect_plain_words(mention.text) & distinctive
+        return [need for need, words in zip(needs, word_sets, strict=True) if words & distinctive == own_words] or needs
 
     def _choose_similar(self, needs: Sequence[Mention], entry: Entry) -> Mention:
         if len(needs) == 1:
@@ -176,6 +218,17 @@ class _IdComparison:
             self._uncompared.append(entry.text)
         if met_needs and not self._terms.allows_any_words and not self._index.has_usual_words(entry):
             self._substitutes.update(dict.fromkeys(met_needs, entry.text))
+        for mention, use in uses:
+            if use is _Use.MEETS_NEED and mention.id not in self._original_ids and self._may_repeat(mention, entry):
+                self._substitutes[self._stand_ins[mention]] = entry.text
+
+    def _may_repeat(self, mention: Mention, entry: Entry) -> bool:
+        """Return whether a regrouped mention may only repeat what another record has delivered for the same id."""
+        needs = self._list_matching_needs(mention)
+        if len(needs) < 2:
+            return False
+        has_met_usual_need = any(not self._open[need] and need not in self._stood_for for need in needs)
+        return has_met_usual_need or self._guessed_texts.setdefault(mention.id, entry.text) != entry.text
 
     def _list_missing(self) -> Iterator[MissingRecord]:
         for number, (text, needs) in enumerate(self._records):

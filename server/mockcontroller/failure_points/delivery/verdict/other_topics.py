@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, WriteState, count_texts
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
-from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids
+from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids, select_without_id
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
 
 if TYPE_CHECKING:
@@ -77,7 +77,7 @@ def _compare_texts(topic: str, run: ComparedRun, first_number: int) -> Shortfall
     index = run.traces.indexes[topic]
 
     def select(entries: Sequence[Entry]) -> list[Entry]:
-        return [entry for entry in entries if not index.list_mentions(entry)]
+        return select_without_id(entries, run.baseline.first.list_entries(topic), index)
 
     entries = select(run.account.list_entries(topic))
     first = select(run.baseline.first.list_entries(topic))

@@ -2,8 +2,8 @@
 
 A record is *missing* if an output has it in the two runs without faults, and lacks it in the judged run. The input of a
 missing record is *known* if the output has a certain link: its records repeat an id of their inputs, such as an order
-number. Such a record is missing only if its id does not arrive, however the ids are grouped. In any other output, a
-record is missing if its text does not arrive.
+number. Such a record is missing if its id does not arrive in each usual way, however the ids are grouped. In any other
+output, a record is missing if its text does not arrive.
 
 The rules are tried from the top. The first rule that covers a missing record gives the input of that record its fate.
 If no rule covers a missing record, the record is lost and the case is wrong. A record that a broker has acknowledged
@@ -158,9 +158,9 @@ CHANGED_OUTPUT = Rule(
     "changed-output",
     fate=Fate.NOT_TRACEABLE,
     risk=None,
-    condition="The output has no certain link, and has at least as many new records as missing ones. The run also had "
-    "a reason for other texts: other offsets, additional input records, or a control that differs too. A loss cannot "
-    "be told from a change then, so the case does not count, and its outcome is `not-met`.",
+    condition="The output has no certain link, and has at least as many new records as missing ones. The input had "
+    "other offsets or additional records, which may rightly change texts. A loss cannot be told from a change then, "
+    "so the case does not count, and its outcome is `not-met`.",
     select=lambda records, evidence: records if find_untraced_change(records[0].source, evidence) else [],
 )
 DEAD_LETTER = Rule(
@@ -248,8 +248,9 @@ OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="The id has arrived, but in a regrouped record with words that no run without faults has. That record "
-    "may be an error message.",
+    condition="The id has arrived in a regrouped record, but that record may be something else. It has words that no "
+    "run without faults has, as an error message would, and the input had no bad record. Or the input needs several "
+    "records, and no word tells those from a repetition.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
 QUIET_AT_BAD_RECORD = Rule(

@@ -79,6 +79,49 @@ def test_repeated_record_of_an_input_does_not_stand_in_for_its_other_record(is_p
     assert list_lost_ids(judge(actual, usual)) == IDS[:1]
 
 
+@pytest.mark.parametrize(("second_side", "shown"), [("credit", "ok"), ("debit", "lost 1/1")])
+def test_words_tell_the_records_of_an_input_apart_in_another_envelope(second_side, shown):
+    def pack(items):
+        return json.dumps({"count": len(items), "items": items})
+
+    usual = [f"{side} {each}" for each in IDS for side in ("debit", "credit")]
+
+    result = judge([pack(usual[:1]), pack([f"{second_side} {IDS[0]}", *usual[2:]])], [pack(usual[:6]), pack(usual[6:])])
+
+    assert (result.shown, result.delivery.rules) == (shown, {})
+
+
+@pytest.mark.parametrize(("split", "rules"), [(2, {}), (1, {"other-form": 1})])
+def test_records_of_an_input_in_two_regrouped_texts_may_be_a_repetition(split, rules):
+    rows = [f"({each}, {line})" for each in IDS for line in (1, 2)]
+
+    result = judge([",".join(rows[:split]), ",".join(rows[split:])], [",".join(rows[:6]), ",".join(rows[6:])])
+
+    assert (result.shown, result.delivery.rules) == ("ok", rules)
+
+
+@pytest.mark.parametrize(("ids", "lost_ids"), [(IDS, []), (IDS[:5], IDS[5:])])
+def test_single_rows_may_be_merged_into_one_statement(ids, lost_ids):
+    merged = "VALUES " + ",".join(f"('{each}')" for each in ids)
+
+    assert list_lost_ids(judge([merged], [f"VALUES ('{each}')" for each in IDS])) == lost_ids
+
+
+def test_record_that_lacks_only_the_part_with_its_id_has_arrived():
+    def build_output(keys):
+        entries = zip(build_entries("uvwxyz"), keys, strict=True)
+        return build_log("")._replace(entries=[entry._replace(key=key and key.encode()) for entry, key in entries])
+
+    assert judge(build_output([None, *IDS[1:]]), build_output(IDS), {"compare": "value"}).shown == "ok"
+
+
+def test_random_key_is_no_unusual_word():
+    key = b"0b9c6f1e-beef-4d55-8a17-3c2f5e7d9a01"
+    output = build_log("")._replace(entries=build_entries([" ".join(IDS)], key=key))
+
+    assert judge(output, [" ".join(IDS[:3]), " ".join(IDS[3:])], {"compare": "value"}).delivery.rules == {}
+
+
 def test_changed_record_is_unexpected_and_the_report_has_both_texts():
     usual = [f"{each} paid" for each in IDS]
 
@@ -164,6 +207,14 @@ class TestRecordsWithoutId:
     def test_missing_line_is_lost_if_it_may_be_that_of_an_input(self):
         assert judge(IDS[:5], [*IDS[:5], "rejected"]).shown == "lost 1/1"
 
+    def test_missing_line_is_lost_if_each_input_may_have_one(self):
+        mails = [f"mail to {name}" for name in "uvwxyz"]
+
+        assert judge([*IDS, *mails[1:]], [*IDS, *mails]).shown == "lost 1/1"
+
+    def test_vanished_line_is_not_taken_for_a_footer(self):
+        assert "--compare id" not in judge(IDS, [*IDS, "summary"]).delivery.cause
+
     def test_failure_under_an_endless_fault_does_not_hide_a_changed_balance(self):
         failed = build_attempt("Produce", exit_code=1)
         run = build_orders_run([*IDS, "balance 250"], before_rerun=build_run("", failed))
@@ -225,6 +276,13 @@ class TestCompareId:
             check_baseline(build_baseline(*runs))
 
         assert "--compare id" not in str(error.value)
+
+    def test_changed_total_of_several_inputs_does_not_suggest_the_option(self):
+        usual = [f"{each} completes 300" for each in IDS[1::2]]
+
+        result = judge(["A7002 completes 250", *usual[1:]], usual)
+
+        assert (result.shown, "--compare id" in result.delivery.cause) == ("unexpected 1/1", False)
 
     def test_output_without_a_certain_link_is_rejected(self):
         counts = build_run([str(count) for count in range(1, 7)], inputs="123456")

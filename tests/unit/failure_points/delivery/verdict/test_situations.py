@@ -193,12 +193,12 @@ def test_control_that_fails_is_a_risk_only_for_its_committed_inputs(committed_co
     assert [record.offset for risk in report.risks for record in risk.inputs] == offsets
 
 
-def test_counts_that_depend_on_the_order_of_arrival_are_no_risk():
+def test_totals_that_differ_in_the_control_may_hide_a_loss():
     changed = build_situation("resume", "012356")
 
     report = run_situation("resume", changed, changed, usual=build_usual("012345"))
 
-    assert (report.results[0].shown, report.risks) == ("not-met", [])
+    assert (report.results[0].shown, [risk.code for risk in report.risks]) == ("not-met", ["unconfirmed-loss"])
 
 
 def test_stall_is_judged_anew_once_the_control_has_shown_incomplete_batches():
