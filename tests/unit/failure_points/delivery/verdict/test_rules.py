@@ -8,7 +8,7 @@ from mockcontroller.failure_points.delivery.explain.run_reports import report_ru
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.input_log import InputLog
 from mockcontroller.failure_points.delivery.model.ledger import Input, ServiceStop, StopReason, WriteState
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, Outputs
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
 from mockcontroller.failure_points.delivery.verdict.rules import RULES
@@ -147,9 +147,13 @@ def test_record_of_a_join_needs_the_dead_letter_of_only_one_topic():
 
 
 def test_failed_call_does_not_excuse_a_record_without_an_id():
-    usual = build_called(IDS, [*IDS, "summary"])
+    def build_with_lines(ids, lines):
+        outputs = Outputs([OUTPUT_TOPIC], has_command=True)
+        return replace(build_called(ids, ids), lines=build_entries(lines), outputs=outputs)
 
-    assert judge_run(build_case(REJECTION), build_called(IDS[:3], IDS[:3]), build_baseline(usual)).is_wrong
+    baseline = build_baseline(build_with_lines(IDS, "wxyz"))
+
+    assert judge_run(build_case(REJECTION), build_with_lines(IDS[:3], "wxy"), baseline).is_wrong
 
 
 @pytest.mark.parametrize(("committed_count", "shown"), [(4, "lost 1/1"), (3, "failed 1/1")])
