@@ -27,7 +27,7 @@ _UP_TO_LAST_FIELD = re.compile(r".*[,{]", re.DOTALL)
 
 def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_without_faults: bool = False) -> bool:
     """Return whether a run has unexpected records, all of which ``--compare id`` would rightly ignore."""
-    if findings.has_uncovered_record or findings.has_wrong_content or not findings.difference.unexpected:
+    if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False
     has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
     # A changed number may be the only trace of an input whose id reaches no output, as in a customer's total.

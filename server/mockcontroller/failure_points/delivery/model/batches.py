@@ -8,16 +8,20 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Collection, Iterator
+from functools import partial
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.parts import iter_tokens, parse_json
 
 
 class Item(NamedTuple):
-    """One element of a batch. ``text`` includes whatever the batch has around its elements, such as a header."""
+    """The part of a batch that belongs to one input."""
 
     ids: list[str]
     text: str
+    """The element, with whatever the batch has around its elements, such as a header."""
+    element: str
+    """The line, or the innermost element of an array, that has the id."""
 
 
 def split_batch(value: str, ids: Collection[str], read_ids: Callable[[str], list[str]]) -> list[Item]:
@@ -30,29 +34,33 @@ def split_batch(value: str, ids: Collection[str], read_ids: Callable[[str], list
     document = parse_json(value)
     if document is None:
         return _split_lines(value, read_ids)
-    texts = [json.dumps(item, sort_keys=True) for item in _iter_json_items(document, ids)]
-    return [Item(read_ids(text), text) for text in texts]
+    dump = partial(json.dumps, sort_keys=True)
+    texts = [(dump(item), dump(element or item)) for item, element in _iter_json_items(document, ids)]
+    return [Item(read_ids(text), text, element) for text, element in texts]
 
 
 def _split_lines(value: str, read_ids: Callable[[str], list[str]]) -> list[Item]:
-    lines = [Item(read_ids(line), line) for line in value.splitlines()]
-    header = "\n".join(line.text for line in lines if not line.ids)
-    return [Item(line.ids, f"{header}\n{line.text}") for line in lines if line.ids]
+    lines = [(read_ids(line), line) for line in value.splitlines()]
+    header = "\n".join(line for ids, line in lines if not ids)
+    return [Item(ids, f"{header}\n{line}", line) for ids, line in lines if ids]
 
 
-def _iter_json_items(node: object, ids: Collection[str]) -> Iterator[object]:
-    """Yield a copy of a node for each array element that has an id, without the other such elements."""
+def _iter_json_items(node: object, ids: Collection[str]) -> Iterator[tuple[object, object]]:
+    """Yield a copy of a node for each array element that has an id, without the other such elements.
+
+    Each copy comes with its element, or with ``None`` if the node has its ids outside any array.
+    """
     if isinstance(node, list):
         others = [child for child in node if not _has_id(child, ids)]
         for child in node:
             if _has_id(child, ids):
-                yield from ([*others, item] for item in _iter_json_items(child, ids))
+                yield from (([*others, item], element or child) for item, element in _iter_json_items(child, ids))
         return
     names = [name for name, child in node.items() if _has_id(child, ids)] if isinstance(node, dict) else []
     if isinstance(node, dict) and len(names) == 1:
-        yield from ({**node, names[0]: item} for item in _iter_json_items(node[names[0]], ids))
+        yield from (({**node, names[0]: item}, element) for item, element in _iter_json_items(node[names[0]], ids))
     else:
-        yield node
+        yield node, None
 
 
 def _has_id(node: object, ids: Collection[str]) -> bool:

@@ -28,6 +28,8 @@ class Mention(NamedTuple):
     id: str
     text: str = ""
     """The compared text of the record, or in a batch the input's own item."""
+    element: str = ""
+    """That text without whatever a batch has around its items."""
     position: int = 0
     """The number of ids before this one in that text."""
     batch_key: bytes | None = None
@@ -85,11 +87,13 @@ class InputIndex:
         ids = self._read_ids(output)
         items = split_batch(decode_text(output.value or b""), set(ids), self._read_ids_of_item)
         mentions = [
-            Mention(text, item.text, position, output.key) for item in items for position, text in enumerate(item.ids)
+            Mention(text, item.text, item.element, position, output.key)
+            for item in items
+            for position, text in enumerate(item.ids)
         ]
         if mentions and {mention.id for mention in mentions}.issuperset(ids):
             return mentions
-        return [Mention(text, output.text, position) for position, text in enumerate(ids)]
+        return [Mention(text, output.text, output.text, position) for position, text in enumerate(ids)]
 
     def _read_ids_of_item(self, value: str) -> list[str]:
         return self._read_ids(Entry("", value=value.encode("utf-8", "surrogateescape")))

@@ -4,8 +4,8 @@ Each mention of an id in the run without faults is a *need*, which this run must
 distinct needs, such as a debit and a credit. A repeated debit must not make up for a lost credit, so a mention that the
 run without faults has too meets only its own need.
 
-Regrouping can change the text around an id, so a mention with a new context may meet an open need of its id. If words
-tell the needs of that id apart, the mention meets only a need with its own words. All repetitions of the mention stand
+Regrouping can change the text around an id, so a mention with a new context may meet an open need of its id. If only
+the envelope of a batch is new, the mention meets only a need with the same element. All repetitions of a mention stand
 for the same need, for the reason above. If the run without faults has a record with exactly the same ids, no regrouping
 explains the new text, and the record is unexpected.
 
@@ -18,12 +18,13 @@ from __future__ import annotations
 import enum
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.input_index import InputIndex, Mention
 from mockcontroller.failure_points.delivery.model.output import mask_numbers, quote_text
-from mockcontroller.failure_points.delivery.model.parts import collect_plain_words, iter_parts
+from mockcontroller.failure_points.delivery.model.parts import iter_parts
 from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
 
 if TYPE_CHECKING:
@@ -69,6 +70,10 @@ def select_without_id(entries: Sequence[Entry], expected: Sequence[Entry], index
     return [entry for entry in entries if not index.list_mentions(entry) and entry.text not in texts]
 
 
+def _copy_need(need: Mention, copy_id: str) -> Mention:
+    return need._replace(id=copy_id, element=need.element.replace(need.id, copy_id))
+
+
 class _IdComparison:
     """The needs of one output. Each object serves for one comparison."""
 
@@ -76,6 +81,7 @@ class _IdComparison:
         self._source = source
         self._index = index
         self._terms = terms
+        self._mask = cache(mask_numbers)
         self._original_ids = terms.original_ids or {}
         self._usual_mentions: dict[tuple[tuple[str, ...], str], list[Mention]] = {}
         self._needs_by_text: dict[str, list[list[Mention]]] = defaultdict(list)
@@ -91,7 +97,7 @@ class _IdComparison:
         self._substitutes: dict[Mention, str] = {}
         """For each need that may not really be met, the text of the record that seems to meet it."""
         self._guessed_texts: dict[str, str] = {}
-        """For each id with several needs that no word tells apart, the first regrouped record that has met one."""
+        """For each id with several needs that no element tells apart, the first regrouped record that has met one."""
         self._duplicated: Counter[str] = Counter()
         self._unexpected: Counter[str] = Counter()
         self._changes: list[Change] = []
@@ -133,7 +139,7 @@ class _IdComparison:
             self._add_needs(entry, entry.text, needs)
             for original_id in dict.fromkeys(ids):
                 for copy_id in copy_ids[original_id]:
-                    copied_needs = [need._replace(id=copy_id) for need in needs if need.id == original_id]
+                    copied_needs = [_copy_need(need, copy_id) for need in needs if need.id == original_id]
                     self._add_needs(entry, f"{quote_text(copy_id)} as in {entry.text}", copied_needs)
 
     def _add_needs(self, usual: Entry, text: str, needs: list[Mention]) -> None:
@@ -172,37 +178,30 @@ class _IdComparison:
         else:
             self._duplicated[entry.text] += 1
 
-    def _stand_in(self, mention: Mention, entry: Entry) -> _Use:
+    def _stand_in(self, mention: Mention, entry: Entry, *, is_change: bool) -> _Use:
         """Let a mention with a new context meet an open need of its id, if there is one."""
         if mention not in self._stand_ins:
             needs = [need for need in self._list_matching_needs(mention) if self._open[need]]
             if not needs or (self._needs_value and not entry.value):
                 return _Use.SURPLUS
-            self._stand_ins[mention] = self._choose_similar(needs, entry)
+            self._stand_ins[mention] = self._choose_similar(needs, entry) if is_change else needs[0]
             self._stood_for.add(self._stand_ins[mention])
         return _Use.MEETS_NEED if self._meet(self._stand_ins[mention]) else _Use.REPEATS
 
     def _list_matching_needs(self, mention: Mention) -> list[Mention]:
-        """Return the needs of an id that have the same distinctive words as a mention, or else all its needs."""
+        """Return the needs of an id that have the same element as a mention, or else all needs of that id."""
         needs = self._needs_by_id.get(mention.id, [])
-        if len(needs) < 2:
-            return needs
-        word_sets = [collect_plain_words(need.text) for need in needs]
-        distinctive = {word for words in word_sets for word in words if not all(word in other for other in word_sets)}
-        own_words = collect_plain_words(mention.text) & distinctive
-        return [need for need, words in zip(needs, word_sets, strict=True) if words & distinctive == own_words] or needs
+        return [need for need in needs if need.element == mention.element] or needs
 
     def _choose_similar(self, needs: Sequence[Mention], entry: Entry) -> Mention:
-        if len(needs) == 1:
-            return needs[0]
-        form = mask_numbers(entry.text)
-        return max(needs, key=lambda need: mask_numbers(self._usual_by_need[need].text) == form)
+        """Return the need whose record differs from a changed record only in numbers, or else the first need."""
+        return max(needs, key=lambda need: self._mask(self._usual_by_need[need].text) == self._mask(entry.text))
 
     def _add_new_record(self, entry: Entry, mentions: Sequence[Mention], *, is_repeated: bool) -> None:
-        uses = [(mention, self._stand_in(mention, entry)) for mention in mentions]
+        usual = self._usual_by_ids.get(self._list_ids(entry))
+        uses = [(mention, self._stand_in(mention, entry, is_change=usual is not None)) for mention in mentions]
         met_needs = [self._stand_ins[mention] for mention, use in uses if use is _Use.MEETS_NEED]
         surplus_ids = {mention.id for mention, use in uses if use is _Use.SURPLUS}.difference(self._terms.optional_ids)
-        usual = self._usual_by_ids.get(self._list_ids(entry))
         if usual is not None and (met_needs or surplus_ids):
             self._unexpected[entry.text] += 1
             usual = self._usual_by_need[met_needs[0]] if met_needs else usual

@@ -250,7 +250,7 @@ OTHER_FORM = Rule(
     risk=RiskCode.UNCONFIRMED_LOSS,
     condition="The id has arrived in a regrouped record, but that record may be something else. It has words that no "
     "run without faults has, as an error message would, and the input had no bad record. Or the input needs several "
-    "records, and no word tells those from a repetition.",
+    "records, and those came in a form that could hide a repetition.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
 QUIET_AT_BAD_RECORD = Rule(

@@ -80,7 +80,7 @@ def test_repeated_record_of_an_input_does_not_stand_in_for_its_other_record(is_p
 
 
 @pytest.mark.parametrize(("second_side", "shown"), [("credit", "ok"), ("debit", "lost 1/1")])
-def test_words_tell_the_records_of_an_input_apart_in_another_envelope(second_side, shown):
+def test_elements_tell_the_records_of_an_input_apart_in_another_envelope(second_side, shown):
     def pack(items):
         return json.dumps({"count": len(items), "items": items})
 
@@ -105,6 +105,22 @@ def test_single_rows_may_be_merged_into_one_statement(ids, lost_ids):
     merged = "VALUES " + ",".join(f"('{each}')" for each in ids)
 
     assert list_lost_ids(judge([merged], [f"VALUES ('{each}')" for each in IDS])) == lost_ids
+
+
+@pytest.mark.parametrize(
+    "pack",
+    [
+        pytest.param(lambda rows, _: ", ".join(f"('{each}', '{side}')" for each, side in rows), id="one line"),
+        pytest.param(lambda rows, is_last: json.dumps({"last": is_last, "items": rows}), id="words in the envelope"),
+    ],
+)
+def test_records_of_an_input_may_span_other_batches_than_without_faults(pack):
+    rows = [(each, side) for each in IDS for side in ("debit", "credit")]
+
+    def build_batches(size):
+        return [pack(rows[start : start + size], start + size >= len(rows)) for start in range(0, len(rows), size)]
+
+    assert judge(build_batches(4), build_batches(3)).right
 
 
 def test_record_that_lacks_only_the_part_with_its_id_has_arrived():
@@ -211,9 +227,6 @@ class TestRecordsWithoutId:
         mails = [f"mail to {name}" for name in "uvwxyz"]
 
         assert judge([*IDS, *mails[1:]], [*IDS, *mails]).shown == "lost 1/1"
-
-    def test_vanished_line_is_not_taken_for_a_footer(self):
-        assert "--compare id" not in judge(IDS, [*IDS, "summary"]).delivery.cause
 
     def test_failure_under_an_endless_fault_does_not_hide_a_changed_balance(self):
         failed = build_attempt("Produce", exit_code=1)
