@@ -10,8 +10,6 @@ from typing import NamedTuple
 
 PART_COUNT = 4
 PARTS_BEFORE_POINT = 2
-UNDECODABLE_VALUE = b"\xff\xfe\xfdundecodable"
-"""This is neither UTF-8, Avro, Protobuf, a schema registry's frame, nor a number of Kafka's serializers."""
 
 
 class Arrival(NamedTuple):

@@ -9,6 +9,9 @@ from collections.abc import Collection, Mapping
 from types import MappingProxyType
 from typing import NamedTuple
 
+UNDECODABLE_VALUE = b"\xff\xfe\xfdundecodable"
+"""This is neither UTF-8, Avro, Protobuf, a schema registry's frame, nor a number of Kafka's serializers."""
+
 Place = tuple[str, int, int]
 """The topic, partition and offset of a record."""
 

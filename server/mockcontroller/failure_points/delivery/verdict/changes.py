@@ -11,7 +11,7 @@ from collections.abc import Collection, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
-from mockcontroller.failure_points.delivery.model.arrival import UNDECODABLE_VALUE
+from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.model.output import mask_numbers
 from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts
 

@@ -4,7 +4,7 @@ import re
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.arrival import UNDECODABLE_VALUE
+from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.subject.input_parts import add_bad_records, divide_input
 from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
 
