@@ -274,7 +274,7 @@ FORMS = (
         summary="the verdicts on 10,000 simulated services whose losses are known",
         command=f"{_SEEDED} {_SERIAL} tests/property/delivery",
         defaults={"ROUNDS": "40"},
-        duration="10 minutes",
+        duration="15 minutes on busy cores",
     ),
     Form(
         name="relay-test",
