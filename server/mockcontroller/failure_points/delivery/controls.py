@@ -89,9 +89,10 @@ class Controls:
         if may_share_file or ledger.faults.obstacles or ledger.attempts[0].stop is None:
             return False
         findings = judge_run(case, ledger, self._baseline).findings
-        # A total changes with any loss.
-        new_texts = findings.difference.unexpected.total() - sum(not change.has_id for change in findings.changes)
-        return bool(findings.difference.lost) and not new_texts
+        # Any loss also changes a total, so a changed line without an id shows no conflict between the instances.
+        changed_total_count = sum(not change.has_id for change in findings.changes)
+        has_other_records = findings.difference.unexpected.total() > changed_total_count
+        return bool(findings.difference.lost) and not has_other_records
 
     def _describe_problem(self, case: Case, ledger: Ledger) -> str | None:
         if ledger.attempts[0].stop is None:

@@ -206,7 +206,7 @@ class Trial:
         return self._rule_out(case, obstacle)
 
     def _rule_out(self, case: Case, obstacle: Remark) -> Result:
-        """Report the case as not tested. Its runs prove nothing, so only the risks of their missing records remain."""
+        """Report a case as not tested, with the risks of the records that are missing in its controls."""
         self._add_control_risks(case)
         self._summary.add_run(case, self._baseline.first.ledger, [obstacle])
         return report_obstacle(case, obstacle.text)

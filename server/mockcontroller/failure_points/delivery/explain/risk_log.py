@@ -88,7 +88,7 @@ class RiskLog:
             self._sightings.append(sighting)
             if sighting.rule.risk is RiskCode.UNCHECKED_DEAD_LETTER:
                 self._unchecked_topics.update(verdict.findings.grown_topics)
-            # An input that has no output without faults is named in any case.
+            # The case of an unjudged input is added below, unless that input lacks an output without faults too.
             if sighting.rule.risk is not None and sighting.rule is not rules.UNJUDGED_INPUT:
                 self._add_case(sighting.rule.risk, case)
         guessed = fates.select_covered(rules.UNJUDGED_INPUT, rules.UNPROCESSED_SHARE)
