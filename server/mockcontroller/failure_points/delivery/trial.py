@@ -15,7 +15,6 @@ from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import Case, format_case
 from mockcontroller.failure_points.delivery.controls import Controls
 from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
@@ -32,6 +31,7 @@ from mockcontroller.failure_points.delivery.run.run_context import Hold
 from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
 from mockcontroller.failure_points.delivery.selection.case_selection import (
     CaseSelection,
+    add_pairs,
     select_command_cases,
 )
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
@@ -128,11 +128,10 @@ class Trial:
         check_baseline(self._baseline)
         select_cases = select_service_cases if self._settings.service else select_command_cases
         selection = select_cases(self._baseline, plan, replica_count)
-        cases = selection.cases
-        cases.extend(sample_pairs(cases, self._settings.pairs, plan.seed))
+        selection = selection._replace(cases=add_pairs(selection.cases, self._settings.pairs, plan.seed))
 
         runs = CaseRuns(
-            cases,
+            selection.cases,
             monitor,
             repeat=self._settings.repeat,
             fail_fast=self._settings.fail_fast,
@@ -159,7 +158,7 @@ class Trial:
         return self._summary.build_report(runs.results, selection, error)._replace(not_run=runs.not_run)
 
     async def _run_case_once(self, case: Case) -> Result:
-        """Run and judge a case. If it passes although the hold before its crash was cut short, try another hold."""
+        """Run and judge a case. If it passes although its hold or its outage was cut short, try another hold."""
         if list_faults(case)[0].arrival.is_staged:
             return await self._run_situation(case)
         results = []

@@ -49,11 +49,16 @@ class Summary:
         self._first_remarks: dict[str, Remark] = {}
         self._case_names: dict[str, list[str]] = defaultdict(list)
         """By the text of a remark, the cases that have it."""
+        self._unseen: dict[str, str] = {}
+        """By the name of a case, what its runs have left open."""
 
     def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
         """Add a run, which has an empty ``case`` if it had no fault."""
         self._other_topics.update(ledger.other_topics)
         self._fetched_topics.update(topic for topic, positions in ledger.fetched.items() if positions)
+        for fault in list_faults(case):
+            if text := fault.describe_unseen(ledger):
+                self._unseen[format_case(case)] = text
         for remark in remarks:
             self._first_remarks.setdefault(remark.text, remark)
             self._case_names[remark.text].append(format_case(case) or "a run without faults")
@@ -122,6 +127,7 @@ class Summary:
         counted_names = {result.name for result in results if result.is_counted}
         if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
             yield format_list(missed_names, MAX_NAMED_CASES)
+        yield from (self._unseen[result.name] for result in results if result.right and result.name in self._unseen)
         if selection.omitted_count:
             yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
         coverages = self._measure_coverage(selection)

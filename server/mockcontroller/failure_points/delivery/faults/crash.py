@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 from typing import Self
 
 import trio
@@ -109,9 +109,12 @@ class Crash(DeliveryFault):
         await held.triggered.wait()
         process = run.state.find_sender(held.request)
         process.allow_for_hold(seconds)
-        is_write = held.request.api == "Produce"
+
+        async def has_early_commit() -> bool:
+            return held.request.api == "Produce" and run.traffic.has_early_commit
+
         with hold_retries(run, held.request):
-            await crash_after_hold(run, process, seconds, lambda: is_write and run.traffic.has_early_commit)
+            await crash_after_hold(run, process, seconds, has_early_commit)
         held.release()
 
     @classmethod
@@ -121,12 +124,12 @@ class Crash(DeliveryFault):
 
 
 async def crash_after_hold(
-    run: RunContext, process: ApplicationProcess, seconds: float, has_early_commit: Callable[[], bool]
+    run: RunContext, process: ApplicationProcess, seconds: float, has_early_commit: Callable[[], Awaitable[bool]]
 ) -> None:
     """Kill a process after that time, or at an early commit if the run's hold allows that. Return at its end."""
     with trio.move_on_after(seconds):
         while not process.ended.is_set():
-            if run.hold is Hold.UNTIL_COMMIT and has_early_commit():
+            if run.hold is Hold.UNTIL_COMMIT and await has_early_commit():
                 run.state.record_shortened_hold()
                 break
             await trio.sleep(POLL_S)

@@ -101,6 +101,11 @@ class DeliveryFault(Injection):
         return [cls.name, *cls.variants, *delayed_forms]
 
     @classmethod
+    def check_parameters(cls, fault: str) -> None:
+        """Raise `OptionError` if an entry that this class recognizes has an invalid value."""
+        cls.read_delay(fault)
+
+    @classmethod
     def read_delay(cls, fault: str) -> float | None:
         """Return the delay of such an entry, or else the default. Raises `OptionError`."""
         match = cls._match_delay(fault)
@@ -143,6 +148,8 @@ class DeliveryFault(Injection):
     """The APIs at which it is injected, unless ``--faults`` names one."""
     only_apis: ClassVar[Sequence[str]] = ()
     """The names that may follow its ``@``, if not each API of Kafka. They include those of `list_own_points`."""
+    is_sampled: ClassVar[bool] = True
+    """Whether its name selects each sampled point of those APIs. A costly fault goes only to its own points."""
     needs_service: ClassVar[bool] = False
     needs_second_instance: ClassVar[bool] = False
     without_replicas: ClassVar[str | None] = None
@@ -184,6 +191,8 @@ class DeliveryFault(Injection):
     """Whether a command gets it without ``--faults``, and a service with ``--faults all``."""
     ranks: ClassVar[Sequence[Rank]] = ()
     """Those of these cases that a service gets without ``--faults``, if there is room."""
+    runs_last: ClassVar[bool] = False
+    """Whether its cases take so long that they follow all others, and are in no pair of ``--pairs``."""
 
     @classmethod
     def list_default_entries(cls) -> Sequence[str]:
@@ -276,3 +285,7 @@ class DeliveryFault(Injection):
     def list_limits(cls, coverage: FaultCoverage) -> Iterable[str]:
         """Return what its cases cannot show, also if ``--faults`` has named them."""
         return ()
+
+    def describe_unseen(self, ledger: Ledger) -> str | None:
+        """Return what a run of its case has left open, although the case has passed."""
+        return None

@@ -36,7 +36,7 @@ class DeliverySpec(FaultSpec):
     def _check_fault(cls, fault: str, text: str) -> None:
         fault_class = find_class(fault)
         if not issubclass(fault_class, MockAction):
-            fault_class.read_delay(fault)
+            fault_class.check_parameters(fault)
             return
         own_classes = list_own_classes()
         for own_class in own_classes:

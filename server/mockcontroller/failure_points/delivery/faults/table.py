@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.delivery.faults.calls.interruptions import CrashInCall, Outage
+from mockcontroller.failure_points.delivery.faults.calls.crashes import CrashInCall, SlowCall
+from mockcontroller.failure_points.delivery.faults.calls.outages import LongOutage, Outage
 from mockcontroller.failure_points.delivery.faults.calls.responses import LostCallResponse, Unavailable
 from mockcontroller.failure_points.delivery.faults.crash import Crash
 from mockcontroller.failure_points.delivery.faults.leader_changes import BrokerCrash, Move
@@ -46,6 +47,8 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     CrashInCall,
     LostCallResponse,
     Unavailable,
+    SlowCall,
+    LongOutage,
     Resume,
     ExpiredOffset,
     Gaps,

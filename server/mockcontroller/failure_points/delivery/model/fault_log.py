@@ -29,12 +29,14 @@ class FaultLog(NamedTuple):
     obstacles: Sequence[str] = ()
     """The reasons why faults had no effect."""
     has_shortened_hold: bool = False
-    """Whether a commit has ended the hold before a crash."""
+    """Whether a commit has ended the hold before a crash, or a long outage."""
     has_fatal_error: bool = False
     """Whether the application has got an error that clients do not retry."""
     has_clean_restart: bool = False
     """Whether the last process was a restart that no fault has reached."""
     has_failed_call: bool = False
     """Whether a fault has interrupted a call to a dependency."""
+    may_back_off: bool = False
+    """Whether the application had not given up by the end of a long outage, so that its next retry may be far off."""
     has_reached_lines: bool = False
     """Whether the compared lines seemed to depend on that call."""

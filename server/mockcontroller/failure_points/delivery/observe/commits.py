@@ -3,10 +3,21 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Commit
+
+
+class CommitExtent(NamedTuple):
+    """The numbers of records that an application has fetched and committed, at one moment."""
+
+    fetched_count: int
+    committed_count: int
+
+    def exceeds(self, stored_count: int) -> bool:
+        """Return whether the commits cover more than that many records, or all that were fetched."""
+        return self.committed_count > stored_count or 0 < self.fetched_count <= self.committed_count
 
 
 class CommitLog:

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
-from kafkaproto.records import BatchError, RecordBatch, iter_batches
+from kafkaproto.records import BatchError, Record, RecordBatch, iter_batches
 from mockcontroller.exchange.requests import FaultyResponse
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import Point
@@ -27,7 +27,7 @@ from mockcontroller.failure_points.delivery.model.ledger import (
     WriteState,
 )
 from mockcontroller.failure_points.delivery.observe.activity import Activity
-from mockcontroller.failure_points.delivery.observe.commits import CommitLog
+from mockcontroller.failure_points.delivery.observe.commits import CommitExtent, CommitLog
 from mockcontroller.failure_points.delivery.observe.positions import Positions
 
 if TYPE_CHECKING:
@@ -60,6 +60,13 @@ class SentBatch:
     base_offset: int = NO_OFFSET
     state: WriteState = WriteState.UNACKNOWLEDGED
     error_code: int = 0
+
+    def list_records(self) -> list[Record]:
+        """Return the records, or none if they cannot be decoded. The ledger reports such a topic as not checked."""
+        try:
+            return [record for batch in iter_batches(self.data, legacy=True) for record in batch]
+        except BatchError:
+            return []
 
 
 class Traffic:
@@ -108,10 +115,10 @@ class Traffic:
 
         While a write is held, that suggests a commit of its input. It proves none, since the application may filter.
         """
-        return self.has_committed_more_than(self._acknowledged_count)
+        return self.measure_commits().exceeds(self._acknowledged_count)
 
-    def has_committed_more_than(self, stored_count: int) -> bool:
-        """Whether commits cover more than that many records, or all that were fetched."""
+    def measure_commits(self) -> CommitExtent:
+        """Return how many of the fetched records the commits cover so far."""
         fetched_count = 0
         committed_count = sum(map(len, self.share_acknowledged.values()))
         for partition, batches in self.fetched.items():
@@ -119,7 +126,7 @@ class Traffic:
             for offsets in batches:
                 fetched_count += len(offsets)
                 committed_count += len(range(offsets.start, min(offsets.stop, committed_offset)))
-        return committed_count > stored_count or 0 < fetched_count <= committed_count
+        return CommitExtent(fetched_count, committed_count)
 
     def observe(self, context: RequestContext) -> Callable[[Reply | None], None]:
         """Record a request, and return the function that records its response."""

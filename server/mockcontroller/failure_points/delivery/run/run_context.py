@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class Hold(enum.Enum):
-    """How long a crash with a delay holds its request."""
+    """How long a crash with a delay holds its request, and how long a long outage lasts."""
 
     UNTIL_COMMIT = enum.auto()
     """Until a commit seems to cover the held write, or at most for the delay."""

@@ -228,13 +228,17 @@ class RunState:
         self._reported = self._reported._replace(crash_count=self._reported.crash_count + 1)
 
     def record_shortened_hold(self) -> None:
-        """Note that a commit has ended the hold before a crash."""
+        """Note that a commit has ended the hold before a crash, or a long outage."""
         self._reported = self._reported._replace(has_shortened_hold=True)
 
     def record_failed_call(self, text: str) -> None:
         """Note that a fault has interrupted a call to a dependency, with a line for the timeline."""
         self._reported = self._reported._replace(has_failed_call=True)
         self.record_intervention(text, is_fault=True)
+
+    def record_backoff(self) -> None:
+        """Note that the application has outlasted a long outage. It gets the whole timeout for its next retry."""
+        self._reported = self._reported._replace(may_back_off=True)
 
     def record_reached_lines(self) -> None:
         """Note that the compared lines seem to depend on that call."""

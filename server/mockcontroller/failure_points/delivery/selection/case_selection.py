@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.fault_specs import FaultSpec, build_cases
-from mockcontroller.failure_points.cases.points import BaselineRequest, Case, Point
+from mockcontroller.failure_points.cases.pairs import sample_pairs
+from mockcontroller.failure_points.cases.points import BaselineRequest, Case, Point, format_case
 from mockcontroller.failure_points.delivery.faults.syntax import DeliverySpec
-from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class, list_faults
 from mockcontroller.failure_points.delivery.selection.samples import (
     list_further_writes,
     list_other_points,
@@ -36,12 +37,32 @@ def select_command_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     samples = sample_requests([ledger.requests for ledger in baseline.ledgers])
     samples += list_further_writes(samples, baseline.first.ledger)
     samples += list_other_points(baseline)
-    return select_cases(baseline.settings.named_faults, samples, plan, replica_count, list_required_cases(baseline))
+    return select_cases(expand_names(baseline), samples, plan, replica_count, list_required_cases(baseline))
 
 
 def list_required_cases(baseline: Baseline) -> list[str]:
     """Return the names of the default cases that only the runs without faults can name."""
     return [name for fault_class in FAULTS for name in fault_class.list_required_cases(baseline)]
+
+
+def expand_names(baseline: Baseline) -> str | None:
+    """Return ``--faults`` with the cases that the name of a fault has by default, such as one for each topic."""
+    text = baseline.settings.named_faults
+    if text is None:
+        return None
+    return ",".join(expanded for entry in text.split(",") for expanded in _expand_entry(entry, baseline))
+
+
+def _expand_entry(entry: str, baseline: Baseline) -> list[str]:
+    ((spec, *other_specs),) = DeliverySpec.parse_all(entry)
+    if other_specs or spec.nth is not None:
+        return [entry]
+    fault_class = find_class(spec.fault)
+    if not fault_class.is_sampled:
+        points = [request.point for request in fault_class.list_own_points(baseline)]
+        return [f"{spec.fault}@{point}" for point in points if spec.api in (None, point.api)] or [entry]
+    names = fault_class.list_required_cases(baseline) if spec.fault == fault_class.name else []
+    return [entry, *(name for name in names if spec.api in (None, DeliverySpec.parse(name).api))]
 
 
 def select_cases(
@@ -60,7 +81,7 @@ def select_cases(
         defaults, warnings = _list_defaults(apis, replica_count)
         entries = ",".join([*defaults, *further_defaults])
 
-    cases: list[Case] = []
+    cases: dict[str, Case] = {}
     for case in build_cases(entries, samples, partial(_select_samples, samples), DeliverySpec):
         faults = list_faults(case)
         try:
@@ -71,8 +92,18 @@ def select_cases(
                 raise
             warnings.append(f"{case[0]} was not run: {error}")
         else:
-            cases.append(tuple(fault.adapt(apis) for fault in faults))
-    return CaseSelection(cases, warnings)
+            cases.setdefault(format_case(case), tuple(fault.adapt(apis) for fault in faults))
+    return CaseSelection(list(cases.values()), warnings)
+
+
+def add_pairs(cases: Sequence[Case], pair_count: int, seed: int | None) -> list[Case]:
+    """Return the cases with those of ``--pairs``, in the order in which they run."""
+    early_cases: list[Case] = []
+    last_cases: list[Case] = []
+    for case in cases:
+        runs_last = any(fault.runs_last for fault in list_faults(case))
+        (last_cases if runs_last else early_cases).append(case)
+    return [*early_cases, *sample_pairs(early_cases, pair_count, seed), *last_cases]
 
 
 def _list_defaults(apis: Collection[str], replica_count: int) -> tuple[list[str], list[str]]:

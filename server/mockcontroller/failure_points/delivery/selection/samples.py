@@ -55,4 +55,5 @@ def describe_write(nth: int) -> BaselineRequest:
 
 def list_other_points(baseline: Baseline) -> list[BaselineRequest]:
     """Return the points of the faults that need no request to Kafka."""
-    return [point for fault_class in FAULTS for point in fault_class.list_own_points(baseline)]
+    sampled_classes = [fault_class for fault_class in FAULTS if fault_class.is_sampled]
+    return [point for fault_class in sampled_classes for point in fault_class.list_own_points(baseline)]

@@ -19,6 +19,7 @@ from mockcontroller.failure_points.delivery.faults.delivery_fault import Place
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class
 from mockcontroller.failure_points.delivery.selection.case_selection import (
     CaseSelection,
+    expand_names,
     list_required_cases,
     select_cases,
 )
@@ -48,7 +49,7 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
     entries = [entry for fault_class in FAULTS for entry in fault_class.list_service_entries(baseline.apis)]
     required_names = list_required_cases(baseline)
     entries += required_names
-    selection = select_cases(settings.named_faults, [*samples, *further_writes], plan, replica_count, entries)
+    selection = select_cases(expand_names(baseline), [*samples, *further_writes], plan, replica_count, entries)
     if settings.named_faults is not None:
         return _remove_impossible(selection, baseline)
     cases = {format_case(case): case for case in selection.cases}

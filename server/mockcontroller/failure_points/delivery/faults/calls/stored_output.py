@@ -48,3 +48,27 @@ class StoredOutput(NamedTuple):
         lacks_lines = LINES in run.outputs.sources and missing_count > 0
         is_complete = not lacks_lines and size >= usual.output_count
         return cls(None if entries is None else lines, size, lacks_lines, is_complete)
+
+
+class CommitWatch:
+    """Tells whether a commit has passed a record whose output is not stored.
+
+    A call cannot be traced to its record, so the watch compares numbers. It errs for an application that filters its
+    input. A fault that it ends early must therefore call ``record_shortened_hold``.
+    Commits up to ``known_count`` records are not examined.
+    """
+
+    def __init__(self, run: RunContext, process: ClientProcess, known_count: int = 0) -> None:
+        self._run = run
+        self._process = process
+        self._known_count = known_count
+
+    async def has_early_commit(self) -> bool:
+        """Return whether a commit since the last look covers more records than the output has."""
+        # The commits are measured first, since a record may be stored and committed while the output is read.
+        extent = self._run.traffic.measure_commits()
+        if extent.committed_count == self._known_count:
+            return False
+        self._known_count = extent.committed_count
+        stored = await StoredOutput.read(self._run, self._process)
+        return extent.exceeds(stored.size)

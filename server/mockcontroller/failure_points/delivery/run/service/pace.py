@@ -53,6 +53,8 @@ class Status(NamedTuple):
     has_failed_write: bool = False
     has_fatal_error: bool = False
     """Whether it has got an error that clients do not retry."""
+    may_back_off: bool = False
+    """Whether it has outlasted a long outage, so that it may be silent for long before its next retry."""
     is_rerun: bool = False
     """Whether it runs once more to deliver missing records. Duplicates may hide those in ``output_count``."""
     has_lagging_topic: bool = False
@@ -170,7 +172,7 @@ class Pace:
         may_lack_batch = status.expects_input or (status.is_staged and self.waits_for_batches)
         if status.is_fetched and may_lack_batch:
             return StopReason.UNCOMMITTED
-        if status.has_fatal_error and (status.has_polled or not status.is_staged):
+        if status.has_fatal_error and not status.may_back_off and (status.has_polled or not status.is_staged):
             # This stall is not wrong.
             return StopReason.STALLED
         if status.is_fetched and not status.has_failed_write and self._has_usual_output(status):
@@ -243,6 +245,8 @@ class Pace:
         if self._has_usual_output(status):
             # A further run waits even with a complete output, since a late retry can repeat or overwrite a record.
             return seconds + RETRY_WAIT_S if status.is_rerun else seconds
+        if status.may_back_off:
+            return seconds + self._settings.timeout
         # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
         if not has_offsets and not status.has_fatal_error:
             return seconds + 2 * RETRY_WAIT_S

@@ -221,6 +221,7 @@ class ServiceWatch:
             has_pending_write=self._activity.pending_count > 0 or not is_stable,
             has_failed_write=self._activity.unacknowledged_count > 0,
             has_fatal_error=self._state.fault_log.has_fatal_error,
+            may_back_off=self._state.fault_log.may_back_off,
             is_rerun=self._state.is_rerun,
             has_lagging_topic=self._throughput.has_lagging_topic,
             is_staged=run.arrival.is_staged,

@@ -1,0 +1,127 @@
+"""The faults that kill the application while a call is held."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from itertools import chain, zip_longest
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.cases.points import BaselineRequest, Point
+from mockcontroller.failure_points.delivery.faults.calls.interruptions import Interruption
+from mockcontroller.failure_points.delivery.faults.calls.stored_output import CommitWatch
+from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S, crash_after_hold
+from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
+    from mockcontroller.failure_points.delivery.model.calls import CallProfile
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+    from mockcontroller.failure_points.delivery.run.dependencies.endpoint import CallTrigger
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_MAX_SLOW_CALLS = 2
+"""A correct application waits out the whole hold in each of these default cases."""
+_RECORDS_AFTER_MIDDLE = 2
+"""The middle of the input is often the end of a partition, where no later record can overtake the held one."""
+
+
+class _CrashAfterHold(Interruption):
+    default_delay_s = AUTO_COMMIT_WAIT_S
+
+    @property
+    def is_fatal_error(self) -> bool:
+        return False
+
+    @property
+    def crash_delay_s(self) -> float:
+        return float(self.words["delay"])
+
+    def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
+        run.state.expect_crash()
+        return super().arm(run, nursery)
+
+    async def _interrupt(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
+        self.announce(run, "holds the calls to" if self.holds_all_calls else "holds one call to")
+        if run.hold is Hold.NONE:
+            process.crash_unless_ended()
+        await self._require_work(run, process)
+        await crash_after_hold(run, process, seconds, CommitWatch(run, process).has_early_commit)
+
+    @classmethod
+    def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if coverage.faults and coverage.baseline.reads_input:
+            yield f"an auto-commit interval of {max(fault.crash_delay_s for fault in coverage.faults):g} s or more"
+
+
+class CrashInCall(_CrashAfterHold):
+    """The calls are held, and then the application is killed. That finds a commit that overtakes a write."""
+
+    name = delayed_form = "crash-in-call"
+    effect = "it is killed while {request} is held"
+    usage = "'crash-in-call [delay=SECONDS]'"
+
+    @classmethod
+    def select_calls(cls, profile: CallProfile) -> Iterable[int]:
+        return profile.later_record[0], profile.later_record[-1]
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "offsets are committed while a call is pending, by auto-commit or an early commit; store or commit an "
+            "offset only after the calls for its record have succeeded"
+        )
+
+
+class SlowCall(_CrashAfterHold):
+    """One call is held while the others pass, and then the application is killed.
+
+    That finds a worker pool which commits a later record of a partition before an earlier one has finished.
+    """
+
+    name = delayed_form = "slow-call"
+    effect = "it is killed while only {request} is held"
+    usage = "'slow-call [delay=SECONDS]'"
+    trigger = "a slow record that later ones overtake in a worker pool"
+    is_sampled = False
+    holds_all_calls = False
+
+    @classmethod
+    def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
+        """Yield a later call of each dependency, and then the first call of each."""
+        points = [
+            [Point(api, nth) for nth in dict.fromkeys([_choose_later_call(profile), 1])]
+            for api, profile in baseline.call_profiles.items()
+            if profile.work_count
+        ]
+        return (BaselineRequest(point, refusal=None) for point in chain(*zip_longest(*points)) if point is not None)
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        return super().list_required_cases(baseline)[:_MAX_SLOW_CALLS]
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        if baseline.call_profiles:
+            return super().describe_untried(baseline)
+        return "only a call to --dependency or --output-http can be held alone" if baseline.reads_input else None
+
+    @classmethod
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        apis = dict.fromkeys(request.point.api for request in cls.list_own_points(coverage.baseline))
+        tried_apis = {fault.point.api for fault in coverage.faults}
+        if names := [f"{cls.name}@{api}" for api in apis if api not in tried_apis]:
+            yield ", ".join(names)
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "a commit passes a record whose call is still pending, as when a later record finishes first; commit each "
+            "partition only up to its first unfinished record"
+        )
+
+
+def _choose_later_call(profile: CallProfile) -> int:
+    middle = profile.later_record
+    later_call = middle.start + _RECORDS_AFTER_MIDDLE * len(middle)
+    return later_call if later_call < profile.work_count else middle.start

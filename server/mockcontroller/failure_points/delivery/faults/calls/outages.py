@@ -1,0 +1,145 @@
+"""The faults that take a dependency down for some time."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.cases.points import BaselineRequest, Point
+from mockcontroller.failure_points.delivery.faults.calls.call_fault import MAX_CALLS_OF_RECORD
+from mockcontroller.failure_points.delivery.faults.calls.interruptions import Interruption
+from mockcontroller.failure_points.delivery.faults.calls.stored_output import CommitWatch
+from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
+from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+_POLL_S = 0.1
+_LONGER_FACTOR = 5
+"""The report suggests an outage that is this many times as long."""
+
+
+class _Outage(Interruption):
+    async def _interrupt(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
+        self.announce(run, "resets and refuses the connections to")
+        await self._require_work(run, process)
+        run.endpoints[self.point.api].port.refuse()
+        await self._wait_for_end(run, process, seconds)
+        run.state.record_intervention("ends the outage")
+
+    async def _wait_for_end(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
+        raise NotImplementedError
+
+
+class Outage(_Outage):
+    """The connections are reset and refused, at most until the application exits. That finds an ignored error."""
+
+    name = delayed_form = "outage"
+    effect = "the dependency goes down at {request}"
+    usage = "'outage [delay=SECONDS]'"
+    default_delay_s = 5.0
+    """Longer than a few retries with the usual backoff."""
+    trigger = "a failing database or API, which makes the handler throw"
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        return super().describe_untried(baseline) if baseline.call_profiles else "--dependency or --output-http"
+
+    async def _wait_for_end(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
+        with trio.move_on_after(seconds):
+            await process.ended.wait()
+
+    @classmethod
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if coverage.faults:
+            yield "an outage at the calls of other records, or at one that looks like a pool's health check"
+        for api, profile in coverage.baseline.call_profiles.items():
+            if len(profile.later_record) > MAX_CALLS_OF_RECORD:
+                yield f"some of a record's {len(profile.later_record)} calls ({cls.name}@{api}#N)"
+
+
+class LongOutage(_Outage):
+    """The outage lasts until the application exits, commits past a record or writes a dead letter.
+
+    That finds the code which runs after the last retry, and drops the record.
+    """
+
+    name = delayed_form = "long-outage"
+    effect = "the dependency stays down from {request} on"
+    usage = "'long-outage [delay=SECONDS]'"
+    default_delay_s = 60.0
+    trigger = "an outage that outlasts the retries"
+    is_sampled = False
+    runs_last = True
+
+    @classmethod
+    def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
+        for api, profile in baseline.call_profiles.items():
+            if profile.work_count:
+                # The last call of a record usually stores it. But the last call of a run may follow all output.
+                calls = profile.later_record
+                nth = calls[-1] if calls[-1] < profile.work_count else calls[0]
+                yield BaselineRequest(Point(api, nth), refusal=None)
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        return super().describe_untried(baseline) if baseline.call_profiles else None
+
+    async def _wait_for_end(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
+        # A commit from before the outage is no response to it.
+        commits = CommitWatch(run, process, known_count=run.traffic.measure_commits().committed_count)
+        letters = _LetterWatch(run)
+        with trio.move_on_after(seconds) as limit:
+            while not process.ended.is_set():
+                has_early_commit = run.hold is Hold.UNTIL_COMMIT and await commits.has_early_commit()
+                if letters.has_new_letter():
+                    break
+                if has_early_commit:
+                    run.state.record_shortened_hold()
+                    break
+                await trio.sleep(_POLL_S)
+        if limit.cancelled_caught:
+            run.state.record_backoff()
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "it gives up a record after its last retry, and commits the offset; retry for ever, exit with an error and "
+            "without that commit, or write the record to another topic"
+        )
+
+    def describe_unseen(self, ledger: Ledger) -> str | None:
+        # An application that has stalled was no longer retrying, and a warning says so.
+        if not ledger.faults.may_back_off or ledger.has_stalled:
+            return None
+        seconds = self.words["delay"]
+        option = f"--faults '{self.name} delay={_LONGER_FACTOR * seconds:g}@{self.point.api}'"
+        return f"its behaviour after the last retry, since it had not given up after {seconds:g} s ({option})"
+
+
+class _LetterWatch:
+    """Looks for the value of an input in the topics that the application does not write without faults."""
+
+    def __init__(self, run: RunContext) -> None:
+        assert run.reference is not None
+        self._run = run
+        self._values = {record.entry.value for record in run.reference.inputs}
+        self._usual_topics = {run.workspace.expand(write.topic) for write in run.reference.writes}
+        self._known_count = len(run.traffic.sent)
+
+    def has_new_letter(self) -> bool:
+        """Return whether the application has sent such a record since the last look."""
+        batches = self._run.traffic.sent[self._known_count :]
+        self._known_count += len(batches)
+        entries = [
+            self._run.workspace.reader.read_record(record, batch.partition)
+            for batch in batches
+            if batch.topic not in self._usual_topics
+            for record in batch.list_records()
+        ]
+        return bool(entries) and any(map(ValueSearch(entries).contains, self._values))
