@@ -1,15 +1,18 @@
-"""The runs that show whether a situation can be judged. They get its input in the same parts, and no fault."""
+"""The runs that show whether a situation can be judged. They get its input, and no fault."""
 
 from __future__ import annotations
 
 import re
+from collections import Counter
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, describe_failure
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
+from mockcontroller.failure_points.delivery.faults.situations.backlog import InPortions, OneCopyEach
 from mockcontroller.failure_points.delivery.faults.situations.instances import SideBySide
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import InParts
-from mockcontroller.failure_points.delivery.faults.table import find_class
+from mockcontroller.failure_points.delivery.faults.table import find_class, list_faults
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
 from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
 from mockcontroller.failure_points.process.client_output import last_lines
@@ -17,7 +20,7 @@ from mockcontroller.failure_points.process.placeholders import INSTANCE
 from mockcontroller.failure_points.report.results import describe_outcome
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.cases.points import Case, Point
+    from mockcontroller.failure_points.cases.points import Case
     from mockcontroller.failure_points.delivery.faults.situations.situation import Situation
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
@@ -34,7 +37,7 @@ class Controls:
         """Whether a control has shown that the service leaves an incomplete batch until more input arrives."""
         self._runner = runner
         self._baseline = baseline
-        self._ledgers: dict[tuple[str, Point], Ledger] = {}
+        self._ledgers: dict[object, Ledger] = {}
 
     async def check_instances(self, case: Case) -> Remark | None:
         """Return why a case cannot have the second instance that it needs, if it cannot."""
@@ -46,23 +49,44 @@ class Controls:
             problem = self._describe_problem(case, ledger)
         if problem is None:
             return None
-        return await self.check_arrival(case) or Remark("the second instance cannot run beside the first", problem)
+        return await self._check_parts(case) or Remark("the second instance cannot run beside the first", problem)
+
+    async def check_copies(self, case: Case) -> Remark | None:
+        """Return why a backlog cannot be judged, if the service does not treat a copy like its original."""
+        if not _has_copies(case):
+            return None
+        ledger = await self._run(OneCopyEach, case)
+        verdict = judge_run(case, ledger, self._baseline)
+        has_doubt = any(rule.risk is not None for rule in verdict.findings.fates.list_rules())
+        if not verdict.is_wrong and not has_doubt and ledger.all_triggered and ledger.attempts[0].stop is not None:
+            return None
+        text = "copies of the input with other ids do not arrive like their originals, or replace them"
+        return Remark(text, _describe_copies(verdict))
 
     def judge_controls(self, case: Case) -> list[Verdict]:
         """Return the verdicts on the controls that have run for a case, in which any missing record is only a risk."""
-        controls = [InParts, SideBySide] if find_class(case[0].fault).needs_second_instance else [InParts]
-        ledgers = [self._ledgers.get((control.name, case[0].point)) for control in controls]
+        controls: list[type[Situation]] = [InParts, InPortions]
+        if find_class(case[0].fault).needs_second_instance:
+            controls.append(SideBySide)
+        ledgers = [self._ledgers.get(_identify(control, case)) for control in controls]
         return [judge_run(case, ledger, self._baseline, has_wrong_control=True) for ledger in ledgers if ledger]
 
     def has_join_problem(self, case: Case) -> bool:
         """Return whether the control with a second instance was wrong. The case may not show that, by its timing."""
-        ledger = self._ledgers.get((SideBySide.name, case[0].point))
+        ledger = self._ledgers.get(_identify(SideBySide, case))
         if ledger is None or not find_class(case[0].fault).needs_second_instance:
             return False
         return self._describe_problem(case, ledger) is not None
 
-    async def check_arrival(self, case: Case) -> Remark | None:
-        """Return why the wrong run of a situation does not count, if its parts alone make a difference."""
+    async def check_wrong_run(self, case: Case, verdict: Verdict) -> Remark | None:
+        """Return why the wrong run of a situation does not count, if its input alone makes a difference."""
+        # A limit that is never lifted also stops a service that gets its copies in portions, and is no excuse.
+        if not _has_copies(case) or verdict.outcome is Outcome.HUNG:
+            return await self._check_parts(case)
+        problem = self._describe_problem(case, await self._run(InPortions, case))
+        return None if problem is None else Remark("the copies do not arrive in small portions either", problem)
+
+    async def _check_parts(self, case: Case) -> Remark | None:
         ledger = await self._run(InParts, case)
         problem = self._describe_problem(case, ledger)
         if problem is None:
@@ -73,12 +97,12 @@ class Controls:
         return Remark("the order of arrival changes the output", problem)
 
     async def _run(self, control: type[Situation], case: Case) -> Ledger:
-        point = case[0].point
-        if (control.name, point) not in self._ledgers:
-            ledger = await self._runner.run([control(control.name, point, {})])
+        key = _identify(control, case)
+        if key not in self._ledgers:
+            ledger = await self._runner.run([control(control.name, case[0].point, case[0].words)])
             self.waits_for_batches |= ledger.waits_for_batches
-            self._ledgers[control.name, point] = ledger
-        return self._ledgers[control.name, point]
+            self._ledgers[key] = ledger
+        return self._ledgers[key]
 
     def _may_be_rebalance_defect(self, case: Case, ledger: Ledger) -> bool:
         """Whether records are merely missing. The join is a rebalance, so the cases must judge that.
@@ -102,6 +126,26 @@ class Controls:
             return None
         clauses = dict.fromkeys([describe_outcome(result), *result.difference[:2]])
         return f"without any fault, {'; '.join(clauses)}"
+
+
+def _has_copies(case: Case) -> bool:
+    return list_faults(case)[0].arrival.has_copies
+
+
+def _identify(control: type[Situation], case: Case) -> object:
+    """Return what the cases that can share a run of a control have in common."""
+    return control.name, case[0].point, tuple(case[0].words.items())
+
+
+def _describe_copies(verdict: Verdict) -> str:
+    """Return a clause on a run with one copy of each record. It avoids the word "lost", which would be a verdict."""
+    ledger = verdict.account.ledger
+    if ledger.attempts[0].stop is None:
+        return f"with one copy of each record, {describe_failure(ledger.attempts[0].result)}"
+    missing = Counter(record.text for record in verdict.findings.fates.missing)
+    difference = verdict.findings.difference._replace(lost=missing)
+    clauses = difference.describe(is_complete=False) or ["it did not finish"]
+    return f"with one copy of each record, {clauses[0]}"
 
 
 def _describe_conflict(ledger: Ledger) -> str | None:

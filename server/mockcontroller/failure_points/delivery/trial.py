@@ -114,6 +114,7 @@ class Trial:
         runner.reference = baseline.first.ledger
         runner.call_profiles = baseline.call_profiles
         runner.work_topics = baseline.work_topics
+        runner.traced_outputs = baseline.traced_outputs
         return cls(runner, baseline)
 
     async def run(self, plan: Plan, replica_count: int, monitor: Monitor) -> Report:
@@ -178,17 +179,18 @@ class Trial:
 
     async def _run_situation(self, case: Case) -> Result:
         """Run and judge a situation. A wrong run counts only if its control passes."""
-        if obstacle := await self._controls.check_instances(case):
+        if obstacle := await self._controls.check_instances(case) or await self._controls.check_copies(case):
             return self._rule_out(case, obstacle)
         ledger = await self._run_until_decided(case)
-        is_wrong = judge_run(case, ledger, self._baseline).is_wrong
-        needs_control = is_wrong or self._controls.has_join_problem(case)
-        if needs_control and (obstacle := await self._controls.check_arrival(case)):
+        verdict = judge_run(case, ledger, self._baseline)
+        needs_control = verdict.is_wrong or self._controls.has_join_problem(case)
+        if needs_control and (obstacle := await self._controls.check_wrong_run(case, verdict)):
             return self._judge_beside_wrong_control(case, ledger, obstacle)
-        if is_wrong and self._controls.waits_for_batches and not ledger.waits_for_batches:
+        if verdict.is_wrong and self._controls.waits_for_batches and not ledger.waits_for_batches:
             ledger = await self._allow_for_batches(case, ledger)
+            verdict = judge_run(case, ledger, self._baseline)
         self._add_control_risks(case)
-        return self._judge(case, ledger)
+        return self._report(case, ledger, verdict)
 
     async def _allow_for_batches(self, case: Case, ledger: Ledger) -> Ledger:
         """Repeat a run that may have taken an incomplete batch for a stall. Any other wrong outcome stands."""

@@ -21,6 +21,7 @@ _Sightings = Sequence["Sighting"]
 class _Occasion(NamedTuple):
     rule: rules.Rule
     has_second_instance: bool
+    has_copies: bool
 
 
 def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
@@ -29,7 +30,7 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
     for sighting in sightings:
         assert sighting.rule.risk is RiskCode.UNCONFIRMED_LOSS
         is_beside_instance = sighting.rule is rules.WRONG_CONTROL and sighting.ledger.second_instance is not None
-        groups[_Occasion(sighting.rule, is_beside_instance)].append(sighting)
+        groups[_Occasion(sighting.rule, is_beside_instance, bool(sighting.ledger.originals))].append(sighting)
     for occasion, group in groups.items():
         names = format_list(list(dict.fromkeys(sighting.case_name for sighting in group)), MAX_NAMED_CASES)
         if occasion.rule is rules.OTHER_FORM:
@@ -40,6 +41,10 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
         elif occasion.has_second_instance:
             yield f"in one run with a second instance, the output lacks {_list_losses(group)}"
             yield f"check the commits at a rebalance, and try {names} again"
+        elif occasion.has_copies:
+            yield f"at {names}, the output lacks {_list_losses(group)}"
+            yield "that is no wrong case, since copies of the input are also missing if they arrive in small portions"
+            yield "check that the service or --output-command has a deliberate limit"
         else:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since the output also differs without any fault if the input arrives in parts"

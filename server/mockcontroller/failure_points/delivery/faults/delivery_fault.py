@@ -178,6 +178,10 @@ class DeliveryFault(Injection):
         """Return a clause on why this application cannot have it, if the runs without faults show that."""
         return None
 
+    def find_own_obstacle(self, baseline: Baseline) -> str | None:
+        """Return the same for this instance, whose parameters may make a difference."""
+        return self.find_obstacle(baseline)
+
     def check(self, plan: Plan) -> None:
         """Raise `OptionError` if this cluster cannot have it."""
 

@@ -22,6 +22,7 @@ from mockcontroller.failure_points.delivery.faults.no_fault import NoFault
 from mockcontroller.failure_points.delivery.faults.rebalance import Rebalance
 from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
 from mockcontroller.failure_points.delivery.faults.sigterm import Sigterm
+from mockcontroller.failure_points.delivery.faults.situations.backlog import Backlog
 from mockcontroller.failure_points.delivery.faults.situations.instances import Handover, Takeover
 from mockcontroller.failure_points.delivery.faults.situations.restarts import ExpiredOffset, NoOffset, Resume
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import BadRecord, Gaps
@@ -54,6 +55,7 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     Gaps,
     BadRecord,
     NoOffset,
+    Backlog,
     Handover,
     Takeover,
     NoFault,

@@ -34,6 +34,9 @@ if TYPE_CHECKING:
 
 _TIMEOUT_MS = 30_000
 _BATCH_BYTES = 16 * 1024
+"""The default of a producer."""
+_LARGE_BATCH_BYTES = 512 * 1024
+"""Half of what a broker and a consumer accept by default."""
 _TRANSACTIONAL_ID = "every-fault-input"
 
 # These versions have the first transaction protocol, so they do not depend on transaction.version.
@@ -52,18 +55,30 @@ class InputProducer:
 
     async def write(self, name: str, index: int, records: Sequence[InputRecord]) -> int:
         """Append records, and return the offset after the last. Raises `OptionError` if one is too large."""
-        end_offset = 0
-        for inputs in _split_into_batches(records):
+        offsets = await self._write_batches(name, index, records, _BATCH_BYTES)
+        return offsets[-1] + 1 if offsets else 0
+
+    async def write_large_batches(self, name: str, index: int, records: Sequence[InputRecord]) -> list[int]:
+        """Append records in few batches, and return their offsets. Raises as `write` does."""
+        return await self._write_batches(name, index, records, _LARGE_BATCH_BYTES)
+
+    async def _write_batches(self, name: str, index: int, records: Sequence[InputRecord], max_bytes: int) -> list[int]:
+        offsets: list[int] = []
+        for inputs in _split_into_batches(records, max_bytes):
             batch = [
                 Record(record.value, key=record.key, headers=record.headers, offset=offset, timestamp=record.timestamp)
                 for offset, record in enumerate(inputs)
             ]
             result = await self._append(name, index, batch)
-            if result.error_code:
+            if not result.error_code:
+                offsets += range(result.base_offset, result.base_offset + len(batch))
+            elif len(batch) > 1:
+                # The topic or the broker has a low limit for a batch.
+                offsets += await self._write_batches(name, index, inputs, max_bytes // 2)
+            else:
                 line_number = inputs[0].line_number
                 raise OptionError(f"--input: line {line_number} is too large; raise the brokers' message.max.bytes")
-            end_offset = result.base_offset + len(batch)
-        return end_offset
+        return offsets
 
     async def repeat_first_records(self, name: str) -> None:
         """Append a copy of its first record to each partition. The application is known to accept those."""
@@ -118,7 +133,6 @@ class InputProducer:
             producer_epoch=identity.producer_epoch,
             base_sequence=self._sequences[name, index],
         )
-        self._sequences[name, index] += len(batch)
         data = TopicProduceData(name=name, partition_data=[PartitionProduceData(index=index, records=records)])
         request = ProduceRequest(
             transactional_id=self._transactional_id, acks=ACKS_ALL, timeout_ms=_TIMEOUT_MS, topic_data=[data]
@@ -126,15 +140,18 @@ class InputProducer:
         find_leader = partial(self._client.find_leader, name, index)
         with pin_version(ProduceRequest, _PRODUCE_VERSION):
             response = await self._client.request(find_leader, request, ProduceResponse, [ErrorCode.MESSAGE_TOO_LARGE])
-        return response.responses[0].partition_responses[0]
+        result = response.responses[0].partition_responses[0]
+        if not result.error_code:
+            self._sequences[name, index] += len(batch)
+        return result
 
 
-def _split_into_batches(records: Sequence[InputRecord]) -> Iterator[list[InputRecord]]:
-    """Yield batches of about a producer's default size. A large record stands alone."""
+def _split_into_batches(records: Sequence[InputRecord], max_bytes: int) -> Iterator[list[InputRecord]]:
+    """Yield batches of about that size. A large record stands alone."""
     batch: list[InputRecord] = []
     size = 0
     for record in records:
-        if batch and size + record.size > _BATCH_BYTES:
+        if batch and size + record.size > max_bytes:
             yield batch
             batch = []
             size = 0

@@ -24,11 +24,15 @@ class Arrival(NamedTuple):
     has_expiry: bool = False
     lacks_start_offsets: bool = False
     """Whether the runner commits nothing for a consumer that starts at the latest offset."""
+    has_copies: bool = False
+    """Whether copies of the input follow the last part."""
+    may_reject_copies: bool = False
+    """Whether no run has shown yet that the service accepts such copies."""
 
     @property
     def is_staged(self) -> bool:
         """Whether the input arrives in parts."""
-        return self.first_parts < PART_COUNT
+        return self.first_parts < PART_COUNT or self.has_copies
 
     @property
     def resets_position(self) -> bool:

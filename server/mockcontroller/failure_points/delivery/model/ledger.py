@@ -341,7 +341,12 @@ class Ledger:
     def originals(self) -> dict[Input, Input]:
         """For each generated input, the input of which it is a copy."""
         records = {record.place: record for record in self.input_records} if self.input_log.originals else {}
-        return {records[place]: records[original] for place, original in self.input_log.originals.items()}
+        # An application may delete the input that it has processed.
+        return {
+            records[place]: records[original]
+            for place, original in self.input_log.originals.items()
+            if place in records and original in records
+        }
 
     @property
     def fetched_inputs(self) -> list[Entry]:

@@ -89,6 +89,11 @@ class DeliverySettings(NamedTuple):
         return None if self.faults == ALL_FAULTS else self.faults
 
     @property
+    def has_keyed_input(self) -> bool:
+        """Whether the key of an input decides its partition. Otherwise the inputs go to each partition in turn."""
+        return self.keys is not None or self.key_separator is not None or self.input_format == JSONL
+
+    @property
     def compares_last(self) -> bool:
         """Whether only the last value of each key is compared."""
         return self.compare == LAST

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections import Counter
-from collections.abc import Collection, Mapping
+from collections import Counter, defaultdict
+from collections.abc import Collection, Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
@@ -12,12 +12,15 @@ from mockcontroller.failure_points.delivery.kafka.topic_reader import PartitionL
 from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
 from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.subject.input_parts import Parts, add_bad_records, divide_input
+from mockcontroller.failure_points.delivery.subject.input_records import InputRecord, choose_slot
 
 if TYPE_CHECKING:
     from kafkaproto.records import Record
     from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
+    from mockcontroller.failure_points.delivery.model.copies import Copy
+    from mockcontroller.failure_points.delivery.model.input_log import Place
     from mockcontroller.failure_points.delivery.model.ledger import Partition
-    from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
+    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 
 class InputFeed:
@@ -41,6 +44,8 @@ class InputFeed:
         self.deleted: dict[Partition, list[Record]] = {}
         self.written_counts: Counter[str] = Counter()
         """By topic, the records that are written, without the bad ones."""
+        self.originals: dict[Place, Place] = {}
+        """For each written copy, the place of its original. The topics have placeholders."""
         self._client = client
         self._records = records
         self._arrival = arrival
@@ -77,6 +82,25 @@ class InputFeed:
             else:
                 await self._write(self._producer, name, range(self.part_count, part_count))
         self.part_count = part_count
+
+    async def write_copies(self, name: str, copies: Sequence[Copy], settings: DeliverySettings) -> None:
+        """Append copies to a topic. Raises as `write_until` does."""
+        partition_count = len(self._partitions[name])
+        copies_by_partition = defaultdict(list)
+        for copy in copies:
+            slot = choose_slot(copy.record.entry.key, copy.original.entry.partition, settings)
+            copies_by_partition[slot % partition_count].append(copy)
+        for index, own_copies in copies_by_partition.items():
+            records = [self._build_copy(name, copy) for copy in own_copies]
+            offsets = await self._producer.write_large_batches(name, index, records)
+            self.written_counts[name] += len(records)
+            for offset, (record, original) in zip(offsets, own_copies, strict=True):
+                self.originals[record.topic, index, offset] = original.place
+
+    def _build_copy(self, name: str, copy: Copy) -> InputRecord:
+        """Return the record of a copy, with the timestamp that the whole input shares."""
+        entry = copy.record.entry
+        return self._records[name][0]._replace(key=entry.key, value=entry.value, headers=entry.headers)
 
     async def expire(self, committed_offsets: Mapping[Partition, int] | None) -> bool:
         """Delete what is written, and one further record. Returns False if compaction rules that out for all topics.

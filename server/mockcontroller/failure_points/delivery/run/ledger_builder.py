@@ -124,6 +124,7 @@ class LedgerBuilder:
             else set(self._iter_deleted(run.feed.offsets_at_expiry)),
             has_markers=run.arrival.has_gaps,
             has_repetitions=run.state.has_further_input,
+            originals=dict(run.feed.originals),
         )
 
     def _iter_deleted(self, first_offsets: Mapping[Partition, int]) -> Iterator[Place]:

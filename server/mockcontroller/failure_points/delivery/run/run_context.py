@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import TYPE_CHECKING
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
+    from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
     from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger
     from mockcontroller.failure_points.delivery.model.sources import Outputs
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
@@ -64,6 +65,7 @@ class RunContext:
     arrival: Arrival = field(default_factory=Arrival)
     work_topics: Collection[str] = ()
     """The input topics that are no lookup tables, with placeholders."""
+    traced_outputs: Mapping[str, TracedOutput] = field(default_factory=dict)
 
     @cached_property
     def feed(self) -> InputFeed:
@@ -118,6 +120,16 @@ class RunContext:
             with trio.CancelScope(shield=True):
                 await self.feed.write_until(part_count)
         self.state.record_input()
+
+    async def write_copies(self, copies: Sequence[Copy]) -> None:
+        """Write copies of the input, and let the receipts expect them. Raises as `DirectClient` does."""
+        assert self.state.receipts is not None
+        async with self.state.keep_cluster():
+            with trio.CancelScope(shield=True):
+                self.state.receipts.expect(copies)
+                for topic in dict.fromkeys(copy.record.topic for copy in copies):
+                    own_copies = [copy for copy in copies if copy.record.topic == topic]
+                    await self.feed.write_copies(self.workspace.expand(topic), own_copies, self.application.settings)
 
     async def read_lines(self) -> list[Entry]:
         """Return the compared lines, after the application has ended. Raises ``OutputCommandError``."""

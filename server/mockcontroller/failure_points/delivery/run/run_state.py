@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
     from mockcontroller.failure_points.delivery.model.calls import Call
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
+    from mockcontroller.failure_points.delivery.run.receipts import Receipts
 
 
 class Trigger(Protocol):
@@ -47,6 +48,7 @@ class RunState:
         self._has_input = False
         self._expects_further_input = expects_further_input
         self._has_further_input = False
+        self._receipts: Receipts | None = None
         self._processes: list[ApplicationProcess] = []
         self._attempts: list[Attempt] = []
         self._interventions: list[Intervention] = []
@@ -85,6 +87,15 @@ class RunState:
         """Note that the further input is being written, which happens only once."""
         self._expects_further_input = False
         self._has_further_input = True
+
+    @property
+    def receipts(self) -> Receipts | None:
+        """The ids that the outputs lack, once the service is about to get copies of its input."""
+        return self._receipts
+
+    def follow_copies(self, receipts: Receipts) -> None:
+        """Let these receipts show the progress of the service from now on."""
+        self._receipts = receipts
 
     # The processes
 

@@ -33,6 +33,7 @@ from mockcontroller.failure_points.process.client_result import check_success
 if TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.failure_points.delivery.model.calls import CallProfile
+    from mockcontroller.failure_points.delivery.model.copies import TracedOutput
     from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
     from mockcontroller.failure_points.delivery.run.dependencies.port import Port
@@ -53,9 +54,10 @@ class ApplicationRunner:
 
     def __init__(self, application: Application, mock: AsyncMockCluster, ports: Sequence[Port] = ()) -> None:
         self.reference: Ledger | None = None
-        """A run without faults, with the outputs that are judged. The baseline gives this and the next two."""
+        """A run without faults, with the outputs that are judged. The baseline gives this and the next three."""
         self.call_profiles: Mapping[str, CallProfile] = {}
         self.work_topics: Collection[str] = ()
+        self.traced_outputs: Mapping[str, TracedOutput] = {}
         self._ports = ports
         self._application = application
         self._settings = application.settings
@@ -111,6 +113,7 @@ class ApplicationRunner:
                     pace=self._pace,
                     arrival=faults[0].arrival if faults else Arrival(),
                     work_topics=self.work_topics,
+                    traced_outputs=self.traced_outputs,
                 )
                 async with _open_background() as nursery:
                     with open_endpoints(self._ports, self.call_profiles, nursery) as endpoints:

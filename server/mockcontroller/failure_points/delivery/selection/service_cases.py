@@ -16,7 +16,7 @@ from mockcontroller.failure_points.cases.points import (
     format_case,
 )
 from mockcontroller.failure_points.delivery.faults.delivery_fault import Place
-from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class
+from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
 from mockcontroller.failure_points.delivery.selection.case_selection import (
     CaseSelection,
     expand_names,
@@ -68,15 +68,21 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
 def _remove_impossible(selection: CaseSelection, baseline: Baseline) -> CaseSelection:
     """Leave out the named cases that cannot apply. The report lists them as not tried."""
     cases = []
+    warnings = list(selection.warnings)
     problem = None
     for case in selection.cases:
-        if obstacle := find_class(case[0].fault).find_obstacle(baseline):
-            problem = f"--faults {case[0].fault}: cannot apply, since {obstacle}"
-        else:
+        fault = list_faults(case)[0]
+        obstacle = fault.find_own_obstacle(baseline)
+        if obstacle is None:
             cases.append(case)
+            continue
+        problem = f"--faults {fault.fault}: cannot apply, since {obstacle}"
+        if fault.find_obstacle(baseline) is None:
+            # "Not tried" has only the reasons that hold for the default parameters.
+            warnings.append(problem)
     if not cases:
         raise OptionError(problem)
-    return selection._replace(cases=cases)
+    return selection._replace(cases=cases, warnings=warnings)
 
 
 def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:

@@ -44,14 +44,18 @@ def load_input_records(settings: DeliverySettings, topic_index: int = 0) -> list
     else:
         lines = _read_lines(settings.input)
     timestamp = int(time.time() * 1000)
-    is_keyed = settings.keys is not None or settings.key_separator is not None or settings.input_format == JSONL
     records: list[InputRecord] = []
     for number, line in enumerate(lines, start=1):
         if line.strip():
             key, value, headers = _parse_line(line, number, settings)
-            slot = hash_key(key) if is_keyed and key is not None else len(records)
+            slot = choose_slot(key, len(records), settings)
             records.append(InputRecord(key, value, timestamp, number, slot, headers))
     return records
+
+
+def choose_slot(key: bytes | None, position: int, settings: DeliverySettings) -> int:
+    """Return the slot of a record. That is its ``position``, unless its key decides."""
+    return hash_key(key) if settings.has_keyed_input and key is not None else position
 
 
 def _parse_line(line: str, number: int, settings: DeliverySettings) -> RecordContent:

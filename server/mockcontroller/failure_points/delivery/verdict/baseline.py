@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.delivery.model.calls import CallProfile, build_profile
+from mockcontroller.failure_points.delivery.model.copies import TracedOutput
 from mockcontroller.failure_points.delivery.model.input_index import InputIndex
 from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger, count_texts
 from mockcontroller.failure_points.delivery.model.links import Link, find_link, is_contradicted
@@ -123,6 +124,15 @@ class Baseline:
     def is_traced(self, source: str) -> bool:
         """Return whether an output has a certain link."""
         return self.traces.indexes[source].has_link
+
+    @cached_property
+    def traced_outputs(self) -> dict[str, TracedOutput]:
+        """The judged outputs that have a certain link to the input topics."""
+        return {
+            source: TracedOutput(link, self.traces.indexes[source].find_ids(*entries))
+            for source, entries in self.first.outputs.items()
+            if (link := keep_if_certain(self.links[source])) is not None
+        }
 
     def list_untraced_outputs(self) -> list[str]:
         """Return the judged outputs that have records, and no certain link."""

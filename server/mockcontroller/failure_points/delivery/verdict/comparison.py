@@ -40,6 +40,9 @@ class ComparedRun:
     def compare(self, source: str) -> Comparison:
         """Return how a judged output differs."""
         index = self.traces.indexes[source]
+        if not index.has_link and self.ledger.originals:
+            # No run has shown which texts the generated inputs cause. The report lists this output as not tried.
+            return Comparison([], Counter(), Counter())
         if not index.has_link:
             difference = self.baseline.compare_texts(source, self.account)
             missing = self.build_missing_records(source, difference.lost)

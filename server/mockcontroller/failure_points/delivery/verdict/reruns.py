@@ -29,7 +29,8 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     ):
         return False
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
-        return True
+        # A stall in a backlog is wrong in any case, and a restart may stall again after as many records.
+        return not ledger.originals
     exit_code = ledger.result.exit
     is_wrong_already = exit_code is None or (exit_code != 0 and not has_endless_fault(case, ledger))
     if is_wrong_already or (exit_code == 0 and _has_had_its_restart(ledger, baseline)):

@@ -57,15 +57,20 @@ class Situation(DeliveryFault):
         raise NotImplementedError
 
     @classmethod
+    def find_point(cls, baseline: Baseline) -> Point:
+        """Return the input record before which it occurs by default."""
+        return Point(INPUT_API, count_topic_records(baseline) // 2 + 1)
+
+    @classmethod
     def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
         if baseline.settings.service:
-            yield BaselineRequest(_find_middle(baseline), refusal=None)
+            yield BaselineRequest(cls.find_point(baseline), refusal=None)
 
     @classmethod
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
         if not baseline.settings.service or cls.find_obstacle(baseline):
             return []
-        return [f"{cls.name}@{_find_middle(baseline)}"]
+        return [f"{cls.name}@{cls.find_point(baseline)}"]
 
     @classmethod
     def rank_required_cases(cls, baseline: Baseline) -> list[tuple[int, str]]:
@@ -121,9 +126,10 @@ def count_partition_records(baseline: Baseline) -> Counter[tuple[str, int]]:
     return Counter((topic, entry.partition) for topic, entry in records if topic in baseline.work_topics)
 
 
-def _find_middle(baseline: Baseline) -> Point:
+def count_topic_records(baseline: Baseline) -> int:
+    """Return the number of records in the largest input topic."""
     sizes = Counter(topic for topic, _ in count_partition_records(baseline).elements())
-    return Point(INPUT_API, max(sizes.values(), default=0) // 2 + 1)
+    return max(sizes.values(), default=0)
 
 
 async def write_parts(run: RunContext, part_count: int) -> None:

@@ -65,7 +65,12 @@ class Status(NamedTuple):
     """Whether its input arrives in parts."""
     expects_input: bool = False
     """Whether more of those are to come."""
-    has_bad_records: bool = False
+    may_reject_input: bool = False
+    """Whether its input has bad records, or copies that it is not known to accept."""
+    missing_id_count: int = 0
+    """The most ids that any output lacks, once the service has got copies of its input."""
+    holds_output: bool = False
+    """Whether a part of its usual output was still missing then, as if it flushes only at its stop."""
     has_polled: bool = True
     """Whether it has sent a Fetch, before which no situation can have stopped it."""
 
@@ -144,6 +149,8 @@ class Pace:
     def choose_stop(self, status: Status) -> StopReason | None:
         """Return why the service must be stopped now, if it must."""
         timeout = self._choose_timeout(status)
+        if self._owes_copies(status):
+            return StopReason.STALLED if status.stuck_s > timeout else None
         if self.is_caught_up(status):
             if self.compute_remaining_quiet_s(status) <= 0:
                 return StopReason.COMMITTED if self._has_offsets(status) else StopReason.QUIET
@@ -161,8 +168,22 @@ class Pace:
                 return reason
         return StopReason.STALLED if is_overdue else None
 
+    def _owes_copies(self, status: Status) -> bool:
+        """Whether copies are neither delivered nor committed, and no incomplete batch explains that.
+
+        A client fetches far ahead, so only the ids show that a service which never commits has stopped in a backlog.
+        """
+        if not status.missing_id_count or status.holds_output or status.expects_input:
+            return False
+        # The usual input has filled a batch, so a batch is at most as large.
+        may_wait_for_batch = self.waits_for_batches or bool(self._topics_without_offsets)
+        if may_wait_for_batch and status.missing_id_count < self._input_count:
+            return False
+        has_committed_topic = any(backlog.is_committed for backlog in status.backlog.values())
+        return bool(self._list_uncommitted(status)) or not has_committed_topic
+
     def _choose_timeout(self, status: Status) -> float:
-        if not status.has_bad_records or not status.has_polled:
+        if not status.may_reject_input or not status.has_polled:
             return self._settings.timeout
         # A stop there is not wrong. It can be an endless retry, in which the service is never idle.
         return min(self._settings.timeout, max(self.retry_idle_s, self._longest_stuck_s + RETRY_WAIT_S))
@@ -214,6 +235,8 @@ class Pace:
 
     def _has_usual_output(self, status: Status) -> bool:
         """Whether no output seems to be missing. A fault leaves a service that is called with fewer inputs."""
+        if status.missing_id_count:
+            return False
         share = status.input_count / self._input_count if status.input_count < self._input_count else 1
         return status.output_count >= share * self._output_count
 

@@ -9,6 +9,7 @@ import trio
 
 from mockcontroller.failure_points.delivery.kafka.input_producer import InputProducer
 from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, count_texts
+from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader, TopicBacklog
 from mockcontroller.failure_points.delivery.run.service.clock import ActivityClock
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Status
@@ -127,11 +128,12 @@ class ServiceWatch:
     def _update_clock(self) -> None:
         now = trio.current_time()
         activity = self._activity
+        receipts = self._state.receipts
         values: dict[str, object] = {
             _CONNECTION: activity.request_count > 0,
             _READS: sum(activity.reads[topic] for topic in self._read_topics),
             _INPUT: self._count_advances(),
-            _RESULTS: self._throughput.input_counts.total(),
+            _RESULTS: self._throughput.input_counts.total() + (0 if receipts is None else receipts.arrival_count),
             _HTTP: len(self._run.http_records),
             _POLLS: activity.poll_count,
             **activity.writes,
@@ -139,7 +141,7 @@ class ServiceWatch:
         if self._state.is_busy:
             values[_FAULT] = now
         if self._run.arrival.is_staged:
-            values[_PARTS] = (self._run.feed.part_count, activity.poll_count > 0)
+            values[_PARTS] = (self._run.feed.part_count, len(self._run.feed.originals), activity.poll_count > 0)
         self._clock.update(values, now)
         if self._clock.get_last_change(self._sources) == now:
             self._busy_request_count = activity.request_count
@@ -174,7 +176,7 @@ class ServiceWatch:
 
     def _report_progress(self, status: Status, reason: StopReason | None) -> None:
         is_undisturbed = not self._state.attempts and not self._state.second.was_started
-        has_usual_input = not self._run.arrival.has_gaps and not status.has_bad_records
+        has_usual_input = not self._run.arrival.has_gaps and not status.may_reject_input
         if reason is StopReason.UNCOMMITTED and is_undisturbed and has_usual_input:
             self._pace.waits_for_batches = True
         if reason is not None:
@@ -205,6 +207,9 @@ class ServiceWatch:
             backlog = await self._backlog.measure(read_topics)
         if start_time - self._clock.get_last_change([_INPUT]) > _TRACING_DELAY_S:
             self._throughput.update(self._written_topics - run.input_topics)
+        receipts = self._state.receipts
+        if receipts is not None:
+            receipts.add_writes(run)
         self._update_clock()
         written_counts = run.traffic.written_counts
         written_count = sum(written_counts[topic] for topic in written_counts.keys() - self._endless_topics)
@@ -227,7 +232,9 @@ class ServiceWatch:
             is_staged=run.arrival.is_staged,
             expects_input=self._state.staging.is_active,
             has_polled=self._activity.poll_count > 0,
-            has_bad_records=run.arrival.has_bad_records,
+            may_reject_input=run.arrival.has_bad_records or run.arrival.may_reject_copies,
+            missing_id_count=0 if receipts is None else receipts.missing_count,
+            holds_output=receipts is not None and receipts.holds_output,
         )
 
     def _count_inputs(self, backlog: Mapping[str, TopicBacklog]) -> int:
@@ -240,6 +247,8 @@ class ServiceWatch:
         self._lines_time = trio.current_time()
         if lines is not None:
             self._line_count = len(lines)
+            if self._state.receipts is not None:
+                self._state.receipts.add(LINES, lines)
             self._clock.update({_LINES: count_texts(lines)}, self._lines_time)
 
     def _find_endless_topics(self) -> None:

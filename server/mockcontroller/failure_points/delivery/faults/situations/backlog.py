@@ -1,0 +1,224 @@
+"""The situation in which an idle service gets many copies of its input at once, and the two runs that check it."""
+
+from __future__ import annotations
+
+import math
+import re
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from itertools import chain
+from typing import TYPE_CHECKING, Self
+
+import trio
+
+from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.cases.points import INPUT_API, BaselineRequest, Point
+from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
+from mockcontroller.failure_points.delivery.faults.situations.backlog_time import estimate_seconds
+from mockcontroller.failure_points.delivery.faults.situations.situation import Situation, count_topic_records
+from mockcontroller.failure_points.delivery.model.arrival import Arrival
+from mockcontroller.failure_points.delivery.model.sources import LINES
+from mockcontroller.failure_points.delivery.run.receipts import Receipts
+from mockcontroller.failure_points.delivery.run.staging import Progress
+from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, copy_inputs
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
+    from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+
+DEFAULT_RECORDS = 1500
+"""More than the usual limits of a poll and of a queue, which are 500 and 1,000."""
+MAX_RECORDS = 50_000
+_MAX_DEFAULT_S = 180.0
+_IDLE_S = 1.0
+"""This follows the quiet time, so that each consumer waits in a Fetch when the backlog arrives."""
+_PORTION_SIZE = 20
+_RECEIPT_INTERVAL_S = 0.2
+_FORM = re.compile(r"backlog(?:\s+records=(?P<count>\S*))?")
+
+
+class _Copies(Situation):
+    """The service processes its whole input, and then gets copies. ``words`` has the size of the backlog."""
+
+    plan = Arrival(has_copies=True)
+
+    @property
+    def record_count(self) -> int:
+        """The number of copies in the backlog."""
+        return int(self.words["records"])
+
+    async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
+        assert run.reference is not None
+        rounds = _copy_work(run.reference, run.work_topics, run.traced_outputs, self.record_count)
+        copies = self._select(rounds)
+        receipts = Receipts(run.traced_outputs, [*run.reference.inputs, *(copy.record for copy in copies)])
+        await run.state.staging.wait_for(Progress.DONE)
+        with run.state.keep_waiting():
+            await trio.sleep(_IDLE_S)
+            await receipts.read_outputs(run)
+        run.state.follow_copies(receipts)
+        await self._write(run, copies, receipts)
+
+    def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
+        return list(chain(*rounds))[: self.record_count]
+
+    async def _write(self, run: RunContext, copies: Sequence[Copy], receipts: Receipts) -> None:
+        self.announce(run, f"writes {len(copies):,} copies of the input at once")
+        # A consumer would otherwise fetch the first batches before the last ones are written.
+        with run.state.keep_waiting(), hold_requests(run, lambda request: request.api in READ_APIS, discards=False):
+            await run.write_copies(copies)
+
+
+class Backlog(_Copies):
+    """More records arrive than one poll takes. That finds a queue that overflows, and a limit that is never lifted."""
+
+    name = "backlog"
+    usage = "'backlog [records=N]'"
+    trigger = "a backlog"
+    is_sampled = False
+    order = 99
+
+    @classmethod
+    def recognizes(cls, fault: str) -> bool:
+        return _FORM.fullmatch(fault) is not None
+
+    @classmethod
+    def list_forms(cls) -> list[str]:
+        return [cls.name, f"{cls.name} records=N"]
+
+    @classmethod
+    def check_parameters(cls, fault: str) -> None:
+        _read_count(fault)
+
+    @classmethod
+    def inject_at(cls, fault: str, request: BaselineRequest) -> Iterator[Self]:
+        yield cls(fault, request.point, {"records": _read_count(fault)})
+
+    def describe(self) -> str:
+        return f"it gets {self.record_count:,} further records at once"
+
+    @classmethod
+    def find_point(cls, baseline: Baseline) -> Point:
+        return Point(INPUT_API, count_topic_records(baseline) + 1)
+
+    @classmethod
+    def find_obstacle(cls, baseline: Baseline) -> str | None:
+        return _find_obstacle(baseline, DEFAULT_RECORDS)
+
+    def find_own_obstacle(self, baseline: Baseline) -> str | None:
+        return _find_obstacle(baseline, self.record_count)
+
+    @classmethod
+    def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
+        return [] if _find_objection(baseline) else super().list_required_cases(baseline)
+
+    @classmethod
+    def describe_untried(cls, baseline: Baseline) -> str | None:
+        remedy = super().describe_untried(baseline)
+        objection = _find_objection(baseline)
+        return f"{objection}; {remedy} tries it" if objection and remedy == f"--faults {cls.name}" else remedy
+
+    @classmethod
+    def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
+        if not coverage.faults:
+            return
+        yield "in a backlog, anything but the arrival of each id"
+        sources = coverage.baseline.list_untraced_outputs()
+        names = ["the lines" if source == LINES else source for source in sources]
+        if names:
+            yield f"in a backlog, the {format_names('output', names)}, in which no id can be traced"
+
+    def explain_loss(self, ledger: Ledger) -> str | None:
+        return (
+            "it drops records when more arrive than it can hold, as from a full queue or the rest of a poll, and "
+            "commits past them; wait or pause while the queue is full, and commit only what is stored"
+        )
+
+    def explain_stall(self) -> str | None:
+        return (
+            "it stops at a limit of pending records or at a full queue, and never goes on; lower that count for each "
+            "record that leaves, also for a dropped one, and resume the paused partitions"
+        )
+
+
+class OneCopyEach(_Copies):
+    """The service gets one copy of each record. A backlog counts only if the service treats those as it should."""
+
+    name = "one-copy-each"
+    plan = Arrival(has_copies=True, may_reject_copies=True)
+
+    def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
+        # The last ids are the longest, and the furthest from those that the service may know.
+        return rounds[-1]
+
+
+class InPortions(_Copies):
+    """The copies of a backlog arrive in small portions. This is the control of a backlog that lacks records."""
+
+    name = "in-portions"
+
+    async def _write(self, run: RunContext, copies: Sequence[Copy], receipts: Receipts) -> None:
+        allowed_count = receipts.missing_count
+        for start in range(0, len(copies), _PORTION_SIZE):
+            await run.write_copies(copies[start : start + _PORTION_SIZE])
+            # Each portion that never arrives costs a long wait, and one of them decides the control.
+            if allowed_count < _PORTION_SIZE or receipts.holds_output:
+                await _wait_for_portion(run, receipts, allowed_count)
+                allowed_count = max(allowed_count, receipts.missing_count)
+
+
+async def _wait_for_portion(run: RunContext, receipts: Receipts, allowed_count: int) -> None:
+    """Return once at most that many ids are missing, or the service is done without them."""
+
+    async def wait_until_done() -> None:
+        await run.state.staging.wait_for(Progress.DONE)
+        nursery.cancel_scope.cancel()
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(wait_until_done)
+        while receipts.missing_count > allowed_count:
+            await trio.sleep(_RECEIPT_INTERVAL_S)
+            await receipts.read_outputs(run)
+        nursery.cancel_scope.cancel()
+
+
+def _read_count(fault: str) -> int:
+    """Return the size of the backlog in an entry of ``--faults``. Raises `OptionError`."""
+    match = _FORM.fullmatch(fault)
+    assert match is not None
+    text = str(DEFAULT_RECORDS) if match["count"] is None else match["count"]
+    if not re.fullmatch("[0-9]{1,9}", text) or not 1 <= int(text) <= MAX_RECORDS:
+        raise OptionError(f"--faults {fault}: records: expected a number from 1 to {MAX_RECORDS}")
+    return int(text)
+
+
+def _copy_work(
+    ledger: Ledger, work_topics: Collection[str], outputs: Mapping[str, TracedOutput], count: int
+) -> list[list[Copy]]:
+    """Return the rounds of copies of a run's input, without its lookup tables. Raises `CopyError`."""
+    inputs = [record for record in ledger.input_records if record.topic in work_topics]
+    return copy_inputs(inputs, dict.fromkeys(output.link.input_path for output in outputs.values()), count)
+
+
+def _find_obstacle(baseline: Baseline, count: int) -> str | None:
+    if obstacle := Situation.find_obstacle(baseline):
+        return obstacle
+    if not baseline.traced_outputs:
+        return "no id of --input certainly reaches an output"
+    try:
+        _copy_work(baseline.first.ledger, baseline.work_topics, baseline.traced_outputs, count)
+    except CopyError as error:
+        return str(error)
+    return None
+
+
+def _find_objection(baseline: Baseline) -> str | None:
+    """Return a clause on why a backlog is no default, although the user may name it."""
+    if baseline.outputs.has_command and not baseline.settings.dependency:
+        return "it stores invented records, and without --dependency nothing shows that the store is a throwaway one"
+    seconds = estimate_seconds(baseline, DEFAULT_RECORDS)
+    return f"it would take about {math.ceil(seconds / 60)} minutes" if seconds > _MAX_DEFAULT_S else None

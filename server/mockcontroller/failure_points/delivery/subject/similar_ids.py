@@ -1,0 +1,131 @@
+"""Invents ids and keys that have the form of an existing one, so that an application accepts them."""
+
+from __future__ import annotations
+
+import math
+import re
+import string
+from collections.abc import Iterable, Iterator
+from datetime import date
+from itertools import chain, count
+from typing import NamedTuple
+
+from mockcontroller.failure_points.delivery.model.parts import decode_text, parse_json
+
+_DIGITS = string.digits.encode()
+_LOWERCASE = string.ascii_lowercase.encode()
+_UPPERCASE = string.ascii_uppercase.encode()
+_LOW_BYTES = bytes(range(128))
+"""A higher byte would be invalid at the end of a string or a varint."""
+
+_DATE = re.compile(rb"[12][0-9]{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12][0-9]|3[01])")
+_NUMBER = re.compile(rb"[0-9]+")
+_LETTER = re.compile(rb"[A-Za-z]")
+_WORD_IN_BINARY = re.compile(rb"[0-9A-Za-z]{3,}")
+"""A shorter word in binary data is rather a part of a number."""
+_MIN_NUMBERS_OF_HASH = 3
+"""An id with so many numbers is a UUID or a hash, in which no single number may grow."""
+_MAX_VARIED = 18
+_VARIED_BYTES = 3
+
+
+def is_binary(data: bytes) -> bool:
+    """Return whether a key or a value is no text. A length in such data would be wrong after an id has grown."""
+    text = decode_text(data)
+    return not text.replace("\t", "").isprintable() and parse_json(text) is None
+
+
+class _Counter(NamedTuple):
+    """A form with some varying characters, which together spell a number. ``pieces`` are the texts around them."""
+
+    pieces: tuple[bytes, ...]
+    alphabets: tuple[bytes, ...]
+
+    def iter_ids(self, start: int, *, keeps_length: bool) -> Iterator[bytes]:
+        """Yield the ids after ``start``. They ascend if possible, since a service may skip an id below its latest."""
+        if not keeps_length:
+            return map(self._spell, count(start + 1))
+        capacity = math.prod(map(len, self.alphabets))
+        # A leading zero would make a number invalid.
+        lowest = capacity // len(self.alphabets[0])
+        return map(self._spell, chain(range(start + 1, capacity), range(lowest, min(start, capacity))))
+
+    def _spell(self, number: int) -> bytes:
+        result = self.pieces[-1]
+        for index in reversed(range(len(self.alphabets))):
+            alphabet = self.alphabets[index]
+            number, digit = divmod(number, len(alphabet))
+            result = alphabet[digit : digit + 1] + result
+            while number and not index:
+                number, digit = divmod(number, len(alphabet))
+                result = alphabet[digit : digit + 1] + result
+            result = self.pieces[index] + result
+        return result
+
+
+class _Day(NamedTuple):
+    """A form with a date. Only whole days are added, since a count would give invalid months or seconds."""
+
+    prefix: bytes
+    suffix: bytes
+
+    def iter_ids(self, start: int, *, keeps_length: bool) -> Iterator[bytes]:
+        """Yield the ids after the day with the ordinal ``start``. They always keep their length."""
+        days = map(date.fromordinal, range(start + 1, date.max.toordinal()))
+        return (self.prefix + day.isoformat().encode() + self.suffix for day in days)
+
+
+class IdSource:
+    """Hands out each id once, and none of the ``used`` ones. A plain number is above ``lowest_number``."""
+
+    def __init__(self, used: Iterable[bytes], lowest_number: int) -> None:
+        self._used = set(used)
+        self._lowest_number = lowest_number
+        self._ids_by_model: dict[tuple[bytes, bool], Iterator[bytes]] = {}
+        self._ids_by_form: dict[tuple[_Counter | _Day, bool], Iterator[bytes]] = {}
+
+    def take(self, model: bytes, *, keeps_length: bool) -> bytes | None:
+        """Return a new id with the form of ``model``, or ``None`` if there is no further one of that length."""
+        if (model, keeps_length) not in self._ids_by_model:
+            form, start = _read_form(model)
+            if model.isdigit():
+                start = max(start, self._lowest_number)
+            # The ids of one form share a sequence, or each of them would have to skip those of all others.
+            ids = self._ids_by_form.setdefault((form, keeps_length), form.iter_ids(start, keeps_length=keeps_length))
+            self._ids_by_model[model, keeps_length] = ids
+        new_id = next((each for each in self._ids_by_model[model, keeps_length] if each not in self._used), None)
+        if new_id is not None:
+            self._used.add(new_id)
+        return new_id
+
+
+def _read_form(model: bytes) -> tuple[_Counter | _Day, int]:
+    """Return the form of an id, and the number of that id in it."""
+    if match := _DATE.search(model):
+        year, month, day = map(int, match[0].split(b"-"))
+        return _Day(model[: match.start()], model[match.end() :]), date(year, month, 1).toordinal() + day - 1
+    alphabets = _choose_alphabets(model)
+    if not alphabets:
+        return _Counter((model, b""), (_DIGITS,)), 0
+    indexes = list(alphabets)[-_MAX_VARIED:]
+    number = 0
+    for index in indexes:
+        number = number * len(alphabets[index]) + max(alphabets[index].find(model[index]), 0)
+    pieces = [model[start + 1 : end] for start, end in zip([-1, *indexes], [*indexes, len(model)], strict=True)]
+    return _Counter(tuple(pieces), tuple(alphabets[index] for index in indexes)), number
+
+
+def _choose_alphabets(model: bytes) -> dict[int, bytes]:
+    """Return the index of each character that varies, with the characters that may stand there."""
+    start, end = 0, len(model)
+    if is_binary(model):
+        words = list(_WORD_IN_BINARY.finditer(model))
+        if not words:
+            return dict.fromkeys(range(end)[-_VARIED_BYTES:], _LOW_BYTES)
+        start, end = words[-1].span()
+    numbers = list(_NUMBER.finditer(model, start, end))
+    if numbers:
+        varied = numbers if len(numbers) >= _MIN_NUMBERS_OF_HASH else numbers[-1:]
+        return {index: _DIGITS for number in varied for index in range(*number.span())}
+    letters = _LETTER.finditer(model, start, end)
+    return {letter.start(): _LOWERCASE if letter[0].islower() else _UPPERCASE for letter in letters}
