@@ -18,14 +18,14 @@ from tests.clients.databases import (
     start_postgres,
 )
 from tests.clients.installation import DRIVERS_DIRECTORY
-from tests.clients.services.catalog import CONFLUENT_PACKAGE, JAVA_LOGGER, Program, Service
+from tests.clients.services.catalog import CONFLUENT_PACKAGE, JAVA_LOGGER, STREAMS, Program, Service
 
 DATABASE_PORT = "{database_port}"
 """In a program's options, the port of the database itself."""
 CA_FILE = "{ca_file}"
 """In a program's arguments, the certificate that verifies the database."""
 
-_DATABASE_FAULTS = ("crash-in-call", "outage", "lost-response")
+_DATABASE_FAULTS = ("crash-in-call", "outage", "lost-response", "slow-call", "long-outage")
 _HTTP_FAULTS = (*_DATABASE_FAULTS, "http-503")
 
 
@@ -36,6 +36,8 @@ class Scenario(NamedTuple):
     start_database: Callable[[], AbstractContextManager[Database]] | None = start_postgres
     call_faults: Sequence[str] = _DATABASE_FAULTS
     """The faults at its calls. If the service is correct, each must trigger in each run."""
+    only_faults: str = ""
+    """If a correct service gets no default trial, the value of ``--faults``."""
 
     @property
     def name(self) -> str:
@@ -57,6 +59,13 @@ _DEPENDENCY = ("--dependency", f"{_LISTEN_ADDRESS}=127.0.0.1:{DATABASE_PORT}")
 
 _CREATE_INVOICES = "DROP TABLE IF EXISTS invoices; CREATE TABLE invoices (order_id VARCHAR(20))"
 _CREATE_UNIQUE_INVOICES = "DROP TABLE IF EXISTS invoices; CREATE TABLE invoices (order_id VARCHAR(20) PRIMARY KEY)"
+_CREATE_CUSTOMERS = "DROP TABLE IF EXISTS invoices; CREATE TABLE invoices (customer INT PRIMARY KEY, order_id TEXT)"
+_CREATE_INBOX = f"{_CREATE_INVOICES}; DROP TABLE IF EXISTS inbox; CREATE TABLE inbox (event INT PRIMARY KEY)"
+_CREATE_WITH_FOREIGN_KEY = (
+    "DROP TABLE IF EXISTS invoices, known; CREATE TABLE known (id TEXT PRIMARY KEY); "
+    "INSERT INTO known SELECT 'A' || generate_series(7001, 7100); "
+    "CREATE TABLE invoices (order_id TEXT PRIMARY KEY REFERENCES known)"
+)
 _SELECT_INVOICES = "SELECT order_id FROM invoices"
 _CREATE_ORDERS = (
     "DROP TABLE IF EXISTS orders, outbox; CREATE TABLE orders (id TEXT PRIMARY KEY); "
@@ -127,6 +136,30 @@ _POSTGRES_SHOP = _SHOP._replace(
     arguments=[*_SHOP.arguments, "--dsn", _POSTGRES_URL],
     options=[*_SHOP.options, *_build_options(_CREATE_ORDERS, "SELECT id FROM orders")],
 )
+_POSTGRES_POOL = Program(
+    CONFLUENT_KAFKA, "services/pool_billing.py",
+    packages=[_PSYCOPG, CONFLUENT_PACKAGE],
+    arguments=["localhost:9092", _POSTGRES_URL],
+    options=_UPSERT.options,
+    input_options=_ORDERS,
+)  # fmt: skip
+_HTTP_POOL = _POSTGRES_POOL._replace(
+    packages=[CONFLUENT_PACKAGE], arguments=["localhost:9092", *_HTTP.arguments], options=_HTTP.options
+)
+_STREAMS_RELAY = STREAMS._replace(
+    arguments=["OrderRelay", "commit.interval.ms=5000"], options=["--output-topic", "invoices"], input_options=_ORDERS
+)
+
+
+def _define_sink(name: str, arguments: Sequence[str], setup_sql: str = _CREATE_UNIQUE_INVOICES) -> Scenario:
+    """Return a correct sink that differs from the others only under load, or in a long outage."""
+    program = _POSTGRES_POOL._replace(
+        source="services/postgres_sinks.py",
+        arguments=[_POSTGRES_URL, *arguments],
+        options=_build_options(setup_sql, _SELECT_INVOICES),
+    )
+    return Scenario(Service(name, program), only_faults="slow-call,long-outage,backlog")
+
 
 SCENARIOS: Sequence[Scenario] = (
     # This release lets auto-commit cover a record whose workflow is not yet stored.
@@ -143,6 +176,8 @@ SCENARIOS: Sequence[Scenario] = (
                      lossy_cases="rejected-write@Produce#1")),
     Scenario(Service("shop-dual-write", _POSTGRES_SHOP, arguments=["dual-write"],
                      lossy_cases="crash=before@Produce#1")),
+    Scenario(Service("psycopg-workers", _POSTGRES_POOL, lossy_cases="slow-call@Dependency#1")),
+    Scenario(Service("http-workers", _HTTP_POOL, lossy_cases="slow-call@Http#1"), start_database=None),
 
     Scenario(Service("dbos-fixed", _define_dbos("2.26.0"))),
     Scenario(Service("psycopg-upsert", _UPSERT, exactly_once=True)),
@@ -152,4 +187,13 @@ SCENARIOS: Sequence[Scenario] = (
     Scenario(Service("go-mariadb", _GO, exactly_once=True), start_mariadb),
     Scenario(Service("http-retry", _HTTP), start_database=None, call_faults=_HTTP_FAULTS),
     Scenario(Service("shop-outbox", _POSTGRES_SHOP, arguments=["outbox"])),
+    Scenario(Service("psycopg-ordered-workers", _POSTGRES_POOL, arguments=["--in-order"], exactly_once=True)),
+    Scenario(Service("http-ordered-workers", _HTTP_POOL, arguments=["--in-order"]), start_database=None,
+             call_faults=_HTTP_FAULTS),
+    _define_sink("sink-by-customer", ["--statement", "by-customer"], _CREATE_CUSTOMERS),
+    _define_sink("sink-inbox", ["--statement", "inbox"], _CREATE_INBOX),
+    _define_sink("sink-foreign-key", [], _CREATE_WITH_FOREIGN_KEY),
+    _define_sink("sink-slow", ["--row-time", "0.1", "--commit-every", "1000"]),
+    _define_sink("sink-backoff", ["--max-pause", "60"]),
+    Scenario(Service("streams-relay", _STREAMS_RELAY), start_database=None, only_faults="backlog"),
 )  # fmt: skip

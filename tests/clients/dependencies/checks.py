@@ -20,6 +20,8 @@ def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> It
         delete_runs(installation)
         if service.lossy_cases:
             surprises = _check_lossy_service(installation)
+        elif scenario.only_faults:
+            surprises = _check_named_faults(installation, scenario.only_faults)
         else:
             surprises = _check_correct_service(installation, scenario.call_faults, repeat_count)
         yield from (f"{service.name}: {line}" for line in surprises)
@@ -51,6 +53,14 @@ def _check_lossy_service(installation: Installation) -> Iterator[str]:
     _record_run(installation, "selection", selection, f"{len(default_names)} cases, in {selection.seconds:.0f} s")
     if case_name not in default_names:
         yield f"{case_name} is not among the default cases: {', '.join(default_names) or 'none'}"
+
+
+def _check_named_faults(installation: Installation, faults: str) -> Iterator[str]:
+    run = run_once(installation, "--faults", faults)
+    _record_run(installation, "named", run, run.summarize())
+    yield from list_surprises(installation.service, run)
+    if run.has_verdict and "unconfirmed-loss" in run.risk_codes:
+        yield "it has the risk unconfirmed-loss"
 
 
 def _check_correct_service(installation: Installation, faults: Sequence[str], repeat_count: int) -> Iterator[str]:

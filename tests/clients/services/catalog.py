@@ -78,7 +78,7 @@ def _define_faststream(version: str) -> Program:
     return Program(Library("FastStream", version, "Python"), "services/faststream_billing.py", packages)
 
 
-_STREAMS = Program(
+STREAMS = Program(
     Library("Kafka Streams", NEWEST, "Java"), "services/streams",
     packages=[f"org.apache.kafka:kafka-streams:{NEWEST}", JAVA_LOGGER],
     arguments=["OrderCounter"],
@@ -150,12 +150,12 @@ _SQLITE = Program(
 )  # fmt: skip
 
 SERVICES: Sequence[Service] = (
-    Service("streams-defaults", _STREAMS, "defaults", is_slow=True),
-    Service("streams-at-least-once", _STREAMS, f"`{_COMMIT_INTERVAL}`", [_COMMIT_INTERVAL]),
-    Service("streams-exactly-once", _STREAMS, "`exactly_once_v2`", ["processing.guarantee=exactly_once_v2"],
+    Service("streams-defaults", STREAMS, "defaults", is_slow=True),
+    Service("streams-at-least-once", STREAMS, f"`{_COMMIT_INTERVAL}`", [_COMMIT_INTERVAL]),
+    Service("streams-exactly-once", STREAMS, "`exactly_once_v2`", ["processing.guarantee=exactly_once_v2"],
             exactly_once=True),
     # Streams stops at an authorization error without asking the handler. Without retries, other errors reach it.
-    Service("streams-resume", _STREAMS, f"`{_COMMIT_INTERVAL}`, `retries=0`; its handler skips failed writes",
+    Service("streams-resume", STREAMS, f"`{_COMMIT_INTERVAL}`, `retries=0`; its handler skips failed writes",
             [_COMMIT_INTERVAL, "producer.retries=0", "production.exception.handler=ResumingHandler"], lossy_cases="*"),
     Service("connect-file-sink", _CONNECT, "standalone file sink, `offset.flush.interval.ms=5000`"),
     Service("spring-await", _SPRING, "waits for each send"),
