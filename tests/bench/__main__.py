@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.bench import (
+    backlog,
     batches,
     clusters,
     codec,
@@ -55,6 +56,7 @@ _PARTS = (
     rollout.PART,
     rollout_bytes.PART,
     batches.PART,
+    backlog.PART,
 )
 
 
@@ -84,6 +86,7 @@ def main() -> int:
         *rollout.TARGETS,
         *rollout_bytes.TARGETS,
         *batches.TARGETS,
+        *backlog.TARGETS,
     )
     verdicts = targets.report(rows, options.only or _PARTS, more_targets)
     print("", *verdicts, sep="\n")
@@ -131,6 +134,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from rollout_bytes.measure_rows()
     if batches.PART in parts:
         yield from batches.measure_rows()
+    if backlog.PART in parts:
+        yield from backlog.measure_rows()
 
 
 if __name__ == "__main__":

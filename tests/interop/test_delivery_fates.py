@@ -94,10 +94,10 @@ def test_rejected_batch_is_not_masked_by_the_next_send():
     assert [(result.shown, result.delivery.lost) for result in report.results] == [("lost 3/3", 1)], report
 
 
-def test_rejection_of_one_topic_finds_the_unchecked_one():
-    topics = ["invoices", "audit"]
-    faults = ",".join(f"rejected-batch topic={topic}@Produce#1" for topic in topics)
-    report = every_fault(build_command("two_topic_service.py"), output_topic=topics, faults=faults, **SERVICE_OPTIONS)
+def test_name_of_a_rejection_reaches_each_topic_and_finds_the_unchecked_one():
+    command = build_command("two_topic_service.py")
+    report = every_fault(command, output_topic=["invoices", "audit"], faults="rejected-batch", **SERVICE_OPTIONS)
 
-    assert [result.shown for result in report.results] == ["duplicated", "lost 3/3"], report
+    verdicts = [list_verdicts(report)[f"rejected-batch topic={topic}@Produce#1"] for topic in ("invoices", "audit")]
+    assert verdicts == ["duplicated", "lost 3/3"], report
     assert report.wrong[0].delivery.lost < 20

@@ -112,6 +112,7 @@ def test_default_cases_reach_the_first_record_and_each_call_of_a_later_one():
         *("outage#1", "outage#7", "outage#8", "outage#9"),
         *("crash-in-call#1", "crash-in-call#7", "crash-in-call#9"),
         *("lost-response#1", "lost-response#9"),
+        *("slow-call#1", "slow-call#7", "long-outage#9"),
     }
 
 

@@ -10,6 +10,7 @@ import trio
 
 from kafkaproto.event_loops import unwrap_exception_group
 from mockcontroller.failure_points.cases.errors import UnjudgedRunError
+from mockcontroller.failure_points.delivery.faults.situations.situation import wait_until
 from mockcontroller.failure_points.delivery.model.calls import CallProfile
 from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
 from mockcontroller.failure_points.delivery.run.dependencies.endpoints import open_endpoints
@@ -71,7 +72,7 @@ async def sink(tmp_path, nursery):
     ports = list(map(Port, run.settings.list_dependencies()))
     profiles = {"Dependency": CallProfile(routine_sizes={len("PING")})}
     with closing(ports[0]), closing(ports[1]), open_endpoints(ports, profiles, nursery) as endpoints:
-        reference = build_run("abc", prints=True)
+        reference = build_run("abc", inputs="abc", prints=True)
         run.context = replace(run.context, endpoints=endpoints, output_command=database, reference=reference)
         for endpoint in endpoints.values():
             endpoint.begin_run(run.context.has_work)
@@ -129,6 +130,50 @@ async def test_early_commit_ends_the_hold_and_the_held_call_is_discarded(sink):
             await stream.receive_some()
 
     assert (sink.process.has_crashed, sink.database.rows) == (True, [])
+
+
+async def test_slow_call_lets_others_pass_until_a_commit_overtakes_it(sink):
+    sink.arm("slow-call delay=600@Dependency#1")
+
+    async with await sink.connect() as slow, await sink.connect() as quick:
+        await slow.send_all(b"a")
+        await wait_until(lambda: sink.state.fault_log.has_failed_call, 10)
+        assert [await call(quick, data) for data in (b"b", b"COMMIT")] == [b"b", b"COMMIT"]
+        sink.commit(2)
+        with sink.process.scope:
+            await trio.sleep_forever()
+        await sink.end_process()
+
+    assert (sink.process.has_crashed, sink.database.rows) == (True, ["b"])
+
+
+def write_dead_letter(sink):
+    sink.broker.create_topic("failed")
+    sink.write("a", "failed")
+    sink.commit(1)
+
+
+@pytest.mark.parametrize(
+    ("delay_s", "respond", "is_shortened"),
+    [
+        (600, lambda sink: sink.commit(1), True),
+        (600, write_dead_letter, False),
+        (600, lambda sink: sink.process.ended.set(), False),
+        (0.01, lambda _: None, False),
+    ],
+    ids=["commit", "dead letter", "exit", "none"],
+)
+async def test_long_outage_lasts_until_the_application_responds(sink, delay_s, respond, is_shortened):
+    sink.arm(f"long-outage delay={delay_s}@Dependency#1")
+    async with await sink.connect() as stream:
+        with pytest.raises(trio.BrokenResourceError):
+            await call(stream, b"a")
+
+    respond(sink)
+    await sink.state.wait_for_recovery()
+
+    log = sink.state.fault_log
+    assert (log.has_shortened_hold, log.may_back_off) == (is_shortened, delay_s < 600)
 
 
 async def test_lost_response_is_that_of_the_commit(sink):

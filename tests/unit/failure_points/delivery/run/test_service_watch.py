@@ -9,12 +9,16 @@ import pytest
 import trio
 
 from mockcontroller.failure_points.delivery.model.arrival import Arrival
-from mockcontroller.failure_points.delivery.model.ledger import StopReason
+from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
+from mockcontroller.failure_points.delivery.model.ledger import Input, StopReason
+from mockcontroller.failure_points.delivery.model.links import Link
+from mockcontroller.failure_points.delivery.model.parts import VALUE
+from mockcontroller.failure_points.delivery.run.receipts import Receipts
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
 from mockcontroller.failure_points.delivery.run.staging import Progress
-from tests.unit.failure_points.delivery.runs import build_attempt
-from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedRun
+from tests.unit.failure_points.delivery.runs import build_attempt, build_entries
+from tests.unit.failure_points.delivery.simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
 
 QUIET_S = 2
 TIMEOUT_S = 30
@@ -198,6 +202,77 @@ async def test_endless_retry_of_a_bad_record_ends_before_the_timeout(run, autoju
 
     assert stop.reason is StopReason.STALLED
     assert trio.current_time() == pytest.approx(QUIET_S + RETRY_WAIT_S, abs=1)
+
+
+@pytest.mark.parametrize(("may_back_off", "seconds"), [(False, QUIET_S + RETRY_WAIT_S), (True, TIMEOUT_S)])
+async def test_service_gets_the_whole_timeout_after_a_long_outage(run, may_back_off, seconds, autojump_clock):
+    await learn_pace(run)
+    run.commit(0)
+    run.traffic.written_counts.clear()
+    run.state.add_trigger(Mock(hits=1, failure=None), is_fatal_error=True)
+    if may_back_off:
+        run.state.record_backoff()
+
+    async with watch_service(run) as wait:
+        assert await wait(seconds - 1) is None
+        assert (await wait(2)).reason is StopReason.STALLED
+
+
+async def learn_pace(run, *, commits=True):
+    async with watch_service(run) as wait:
+        run.write("abc")
+        if commits:
+            run.commit(3)
+        assert await wait(TIMEOUT_S + 5)
+    run.context = replace(run.context, has_faults=True)
+
+
+def add_backlog(run, values):
+    """Append copies of the first input, each of which must reach the output."""
+    original, *records = (Input(INPUT, entry) for entry in build_entries(f"a{values}"))
+    receipts = Receipts({OUTPUT: TracedOutput(Link(VALUE, VALUE), frozenset("a"))}, [original, *records])
+    receipts.add_writes(run.context)
+    receipts.expect([Copy(record, original) for record in records])
+    run.state.follow_copies(receipts)
+    run.broker.append(INPUT, build_records(values))
+
+
+@pytest.mark.parametrize("commits", [True, False])
+async def test_backlog_stalls_only_once_no_further_id_arrives(run, commits, autojump_clock):
+    await learn_pace(run, commits=commits)
+    add_backlog(run, "defghij")
+
+    async with watch_service(run) as wait:
+        for value in "defg":
+            assert await wait(TIMEOUT_S - 1) is None
+            run.write(value)
+
+        assert await wait(TIMEOUT_S - 1) is None
+        assert (await wait(2)).reason is StopReason.STALLED
+
+
+async def test_backlog_that_is_committed_without_its_output_is_no_stall(run, autojump_clock):
+    await learn_pace(run)
+    add_backlog(run, "defg")
+
+    async with watch_service(run) as wait:
+        run.commit(7)
+
+        assert await wait(RETRY_WAIT_S) is None
+        assert (await wait(QUIET_S + 1)).reason is StopReason.COMMITTED
+
+
+@pytest.mark.parametrize(("written", "reason"), [("defg", StopReason.UNCOMMITTED), ("de", StopReason.STALLED)])
+async def test_only_a_few_copies_may_wait_for_a_full_batch(run, written, reason, autojump_clock):
+    await learn_pace(run)
+    run.context = replace(run.context, arrival=Arrival(has_copies=True))
+    run.context.pace.waits_for_batches = True
+    add_backlog(run, "defgh")
+
+    async with watch_service(run) as wait:
+        run.write(written)
+
+        assert (await wait(TIMEOUT_S + 5)).reason is reason
 
 
 async def test_changelog_that_a_group_reads_only_after_a_fault_is_not_awaited(run, autojump_clock):

@@ -67,6 +67,18 @@ def test_twenty_cases_include_each_situation_and_the_case_of_each_defect(topics)
     assert names[:2] == ["crash=before@Produce#1", "resume@Input#5"]
 
 
+def test_backlog_displaces_no_case_that_finds_a_defect():
+    ids = [f"A{number}" for number in range(7001, 7009)]
+    attempt = build_attempt("JoinGroup", "Fetch", *["Produce", "TxnOffsetCommit", "EndTxn", "OffsetCommit"] * 20)
+    log = InputLog(fed_topics=[INPUT_TOPIC])
+    run = build_run(ids, attempt, inputs=ids, writes=[build_write(ids)], input_log=log, latest_remedy="committed")
+
+    names = list(map(format_case, select_service_cases(build_baseline(run, service=True), PLAN, 2).cases))
+
+    assert len(names) == 20
+    assert {*(defect.case for defect in DEFECTS), *SITUATIONS, "backlog@Input#9"} <= set(names)
+
+
 def test_topic_that_the_limit_leaves_without_a_rejection_is_named():
     assert "rejected-batch topic=x@Produce#1" in describe_untried(topics="uvwxyz")
 
@@ -102,7 +114,16 @@ def test_trigger_is_listed_with_its_option_unless_it_was_provoked(name):
 
 @pytest.mark.parametrize(
     "text",
-    ["--instances 2", "--dependency", "handler throw", "max.poll.interval.ms", "a full queue", "too large", "--pairs"],
+    [
+        "--instances 2",
+        "--dependency",
+        "handler throw",
+        "max.poll.interval",
+        "a full queue",
+        "too large",
+        "--pairs",
+        "pool",
+    ],
 )
 def test_trigger_without_a_default_case_is_listed(text):
     assert text in describe_untried()

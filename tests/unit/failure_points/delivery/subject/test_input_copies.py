@@ -1,0 +1,120 @@
+"""The copies of a backlog stay valid, and have unused ids."""
+
+import json
+import re
+import uuid
+from datetime import datetime
+
+import pytest
+
+from kafkaproto.records import Header
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from mockcontroller.failure_points.delivery.model.parts import KEY, VALUE
+from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, copy_inputs
+
+ID = ("value", "id")
+
+
+def build_inputs(values, keys=None, topic="orders"):
+    keys = keys or [b"%d" % number for number in range(1, len(values) + 1)]
+    pairs = enumerate(zip(keys, values, strict=True))
+    return [Input(topic, Entry("", key, value, offset=offset)) for offset, (key, value) in pairs]
+
+
+def build_orders(ids, **fields):
+    return build_inputs([json.dumps({**fields, "id": each}).encode() for each in ids])
+
+
+def list_copies(inputs, path, count=1500):
+    return [copy.record.entry for copies in copy_inputs(inputs, [path], count) for copy in copies]
+
+
+@pytest.mark.parametrize(
+    ("ids", "form"),
+    [
+        ([f"A{number}" for number in range(7001, 7021)], r"A\d{4}"),
+        ([f"ORD-2026-{number:04}" for number in range(1, 21)], r"ORD-2026-\d{4}"),
+        ([f"user{number}@example.com" for number in range(1, 21)], r"user\d+@example\.com"),
+        ([str(uuid.uuid5(uuid.NAMESPACE_DNS, str(n))) for n in range(20)], r"\w{8}-\w{4}-5\w{3}-[89ab]\w{3}-\w{12}"),
+        (["alice", "bob", "Carol", "dave"], "[A-Za-z]{3,5}"),
+        (["甲", "乙"], r"[甲乙]\d+"),
+        (list(range(1, 21)), r"\d{4}"),
+    ],
+)
+@pytest.mark.parametrize("path", [ID, VALUE], ids=["field", "whole value"])
+def test_each_copy_has_an_unused_id_of_the_same_form(ids, form, path):
+    inputs = build_inputs([json.dumps({"amount": 1, "id": each}, ensure_ascii=False).encode() for each in ids])
+
+    orders = [json.loads(entry.value) for entry in list_copies(inputs, path)]
+
+    new_ids = [order["id"] for order in orders]
+    assert len(set(new_ids).difference(ids)) == 1500
+    assert [each for each in new_ids if type(each) is not type(ids[0]) or not re.fullmatch(form, str(each))] == []
+    assert {order["amount"] for order in orders} == {1}
+
+
+def test_default_input_keeps_its_keys_equal_to_its_values_and_above_any_offset():
+    copies = list_copies(build_inputs([b"%d" % number for number in range(1, 21)]), KEY)
+
+    numbers = [int(entry.value) for entry in copies]
+    assert [entry.key for entry in copies] == [entry.value for entry in copies]
+    assert numbers == list(range(numbers[0], numbers[0] + 1500))
+    assert numbers[0] > 1520
+
+
+def test_time_that_serves_as_the_id_stays_valid():
+    inputs = build_orders([f"2026-01-31T10:00:{second:02}Z" for second in range(20)])
+
+    times = {datetime.fromisoformat(json.loads(entry.value)["id"]) for entry in list_copies(inputs, ID)}
+
+    assert len(times) == 1500
+
+
+def test_id_is_also_replaced_in_the_key_in_headers_and_in_the_records_that_name_it():
+    payment, refund = build_inputs([b'{"id": "P7001"}', b'{"id": "R7001", "of": "P7001"}'], [b"eu/P7001", None])
+    payment = payment._replace(entry=payment.entry._replace(headers=(Header("event", b"P7001"), Header("via", None))))
+
+    payment, refund = list_copies([payment, refund], ID, count=2)
+
+    assert (payment.key, payment.headers) == (b"eu/P7002", (("event", b"P7002"), ("via", None)))
+    assert (refund.key, refund.value) == (None, b'{"id": "R7002", "of": "P7002"}')
+
+
+def test_equal_keys_stay_equal_within_a_round():
+    inputs = build_inputs([b"A7001", b"A7002", b"A7003"], [b"alice", b"bob", b"alice"])
+
+    keys = [entry.key for entry in list_copies(inputs, VALUE, count=6)]
+
+    assert keys == [b"alicf", b"boc", b"alicf", b"alicg", b"bod", b"alicg"]
+
+
+@pytest.mark.parametrize("template", [b"\n%s", b"\0\0\0\0\x01\n%s\xfa\x01", b"\n\x05%s\x10}"])
+@pytest.mark.parametrize("path", [VALUE, ("value", 0)])
+def test_binary_record_keeps_its_length_and_its_other_bytes(template, path):
+    keys = [number.to_bytes(8) for number in range(40, 60)]
+    inputs = build_inputs([template % (b"A%d" % number) for number in range(9001, 9021)], keys)
+
+    copies = list_copies(inputs, path)
+
+    form = re.escape(template).replace(b"%s", rb"A[1-9]\d{3}")
+    assert len({entry.value for entry in copies if re.fullmatch(form, entry.value)}) == 1500
+    assert len({entry.key for entry in copies if len(entry.key) == 8}.difference(keys)) == 1500
+
+
+def test_last_round_is_complete():
+    rounds = copy_inputs(build_orders(["A7001", "A7002", "A7003"]), [ID], count=4)
+
+    assert list(map(len, rounds)) == [3, 3]
+
+
+@pytest.mark.parametrize(
+    ("inputs", "path", "message"),
+    [
+        (build_inputs([b"\x06A%d" % number for number in range(10, 30)]), VALUE, "too few unused ids"),
+        (build_orders(["A7001", "A7002"], text="x" * 50_000), ID, "would exceed 64 MiB"),
+        (build_orders(["é7001", "é7002"]), ID, "cannot be replaced"),
+    ],
+)
+def test_input_that_cannot_be_copied_is_rejected_with_the_reason(inputs, path, message):
+    with pytest.raises(CopyError, match=message):
+        list_copies(inputs, path)
