@@ -30,7 +30,8 @@ class Database:
         self._connection = psycopg.connect(dsn, autocommit=True)
 
     def execute(self, statement: str, order: dict[str, object]) -> None:
-        pause_s = 0.5
+        # A long outage then ends early in a pause of 51 s.
+        pause_s = 0.4
         while True:
             try:
                 if self._connection.closed:
