@@ -63,8 +63,9 @@ def test_queue_that_overflows_loses_records(tmp_path):
     assert list_verdicts(report) == {CASE: "lost 3/3"}, report
 
 
-def test_limit_that_also_drops_small_portions_is_a_risk(tmp_path):
-    report = judge("quota", f"{RETRIED_WRITE},backlog", input=write_orders(tmp_path))
+@pytest.mark.parametrize("mode", ["quota", "latest"])
+def test_limit_that_also_drops_small_portions_is_a_risk(tmp_path, mode):
+    report = judge(mode, f"{RETRIED_WRITE},backlog", input=write_orders(tmp_path))
 
     assert list_verdicts(report) == {RETRIED_WRITE: "ok", CASE: "not-met"}, report
     assert list_risks(report)["unconfirmed-loss"].cases == [CASE]

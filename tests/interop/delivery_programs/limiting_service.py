@@ -5,10 +5,12 @@ leak        It pauses while 1,000 records are undelivered, and never lowers that
 silent-leak The same, and it never commits.
 overflow    It drops what exceeds a queue of 100 records.
 quota       It drops all orders after the first 1,000, on purpose.
+latest      It keeps only the latest order of each amount in a poll, on purpose.
 batches     It waits for five orders, and never flushes fewer.
 hold        It waits for 100 orders, and flushes fewer only at its stop.
 """
 
+import json
 import sys
 
 from confluent_kafka import Consumer, KafkaException, Producer
@@ -29,6 +31,8 @@ def check(error, _record):
 
 
 def write_and_commit(orders):
+    if mode == "latest":
+        orders = {json.loads(order.value())["amount"]: order for order in orders}.values()
     for order in orders:
         producer.produce("invoices", order.value(), order.key(), on_delivery=check)
     producer.flush()

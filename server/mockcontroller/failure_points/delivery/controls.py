@@ -68,19 +68,19 @@ class Controls:
         controls: list[type[Situation]] = [InParts, InPortions]
         if find_class(case[0].fault).needs_second_instance:
             controls.append(SideBySide)
-        ledgers = [self._ledgers.get(_identify(control, case)) for control in controls]
+        ledgers = [self._ledgers.get(_build_run_key(control, case)) for control in controls]
         return [judge_run(case, ledger, self._baseline, has_wrong_control=True) for ledger in ledgers if ledger]
 
     def has_join_problem(self, case: Case) -> bool:
         """Return whether the control with a second instance was wrong. The case may not show that, by its timing."""
-        ledger = self._ledgers.get(_identify(SideBySide, case))
+        ledger = self._ledgers.get(_build_run_key(SideBySide, case))
         if ledger is None or not find_class(case[0].fault).needs_second_instance:
             return False
         return self._describe_problem(case, ledger) is not None
 
     async def check_wrong_run(self, case: Case, verdict: Verdict) -> Remark | None:
         """Return why the wrong run of a situation does not count, if its input alone makes a difference."""
-        # A limit that is never lifted also stops a service that gets its copies in portions, and is no excuse.
+        # A limit that is never lifted would stop the control in portions too, which would then hide the stall.
         if not _has_copies(case) or verdict.outcome is Outcome.HUNG:
             return await self._check_parts(case)
         problem = self._describe_problem(case, await self._run(InPortions, case))
@@ -97,7 +97,7 @@ class Controls:
         return Remark("the order of arrival changes the output", problem)
 
     async def _run(self, control: type[Situation], case: Case) -> Ledger:
-        key = _identify(control, case)
+        key = _build_run_key(control, case)
         if key not in self._ledgers:
             ledger = await self._runner.run([control(control.name, case[0].point, case[0].words)])
             self.waits_for_batches |= ledger.waits_for_batches
@@ -132,7 +132,7 @@ def _has_copies(case: Case) -> bool:
     return list_faults(case)[0].arrival.has_copies
 
 
-def _identify(control: type[Situation], case: Case) -> object:
+def _build_run_key(control: type[Situation], case: Case) -> object:
     """Return what the cases that can share a run of a control have in common."""
     return control.name, case[0].point, tuple(case[0].words.items())
 

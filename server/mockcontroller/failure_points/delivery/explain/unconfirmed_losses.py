@@ -44,7 +44,7 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
         elif occasion.has_copies:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since copies of the input are also missing if they arrive in small portions"
-            yield "check that the service or --output-command has a deliberate limit"
+            yield "check whether the service or --output-command has a deliberate limit"
         else:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since the output also differs without any fault if the input arrives in parts"

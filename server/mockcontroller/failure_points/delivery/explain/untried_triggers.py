@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.fault_specs import BROKER_FAULTS
 from mockcontroller.failure_points.delivery.faults.mock_actions import BrokerErrors
+from mockcontroller.failure_points.delivery.faults.situations.backlog import Backlog
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class
 
 if TYPE_CHECKING:
@@ -59,7 +60,10 @@ def _list_other_triggers(results: Sequence[Result], baseline: Baseline) -> Itera
         delay = "no option delays its work"
     if baseline.reads_input:
         yield "a handler slower than max.poll.interval.ms", delay
-    yield "a full queue", f"{delay}, with a large --input" if writes else "a large --input"
+    if writes:
+        yield "a full queue", f"{delay}, with a large --input"
+    elif not any(find_class(injection.fault) is Backlog for case in cases for injection in case):
+        yield "a full queue", "a large --input"
     if not any(injection.words.get("error") == "MESSAGE_TOO_LARGE" for case in cases for injection in case):
         yield "a record that is too large", "--faults error=MESSAGE_TOO_LARGE@Produce" if writes else "one in --input"
     if all(len(case) == 1 for case in cases):

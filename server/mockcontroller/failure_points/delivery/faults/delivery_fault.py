@@ -179,7 +179,7 @@ class DeliveryFault(Injection):
         return None
 
     def find_own_obstacle(self, baseline: Baseline) -> str | None:
-        """Return the same for this instance, whose parameters may make a difference."""
+        """Return a clause on why this application cannot have the fault with the parameters of this instance."""
         return self.find_obstacle(baseline)
 
     def check(self, plan: Plan) -> None:

@@ -10,12 +10,13 @@ import math
 import re
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from operator import itemgetter
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.copies import Copy
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import may_occur_by_chance
-from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts, list_parts
+from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts, iter_texts, list_parts
 from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource, is_binary
 
 MAX_COPIED_BYTES = 64 * 2**20
@@ -23,9 +24,14 @@ MAX_COPIED_BYTES = 64 * 2**20
 
 _PLAIN_ID = re.compile(r"[\w.:@+/=-]+")
 _ID_NAME = re.compile(r"(?i:(?:^|[_.-]|uu)id)$|[a-z]I[dD]$")
+_TIME = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?![0-9])|[0-9]:[0-9]{2}:[0-9]")
+_MIN_VARIETY = 1 / 2
+"""A field with fewer different values than that share of the records is rather a category or a foreign key."""
 _MIN_BINARY_ID_LENGTH = 3
 _COUNTS_PER_INPUT = 2
 """A new id that is a plain number must not equal an offset or a serial number, which an output may have too."""
+
+_Part = tuple[PartPath, str]
 
 
 class CopyError(Exception):
@@ -57,10 +63,11 @@ def copy_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count: 
 
     spans = _locate_ids(originals, id_paths)
     keeps_length: dict[bytes, bool] = {}
-    for record in originals:
-        for span in spans[record]:
-            field = _list_fields(record.entry)[span.field] or b""
-            keeps_length[span.text] = keeps_length.get(span.text, False) or is_binary(field)
+    # The ids of one field come one after another, so that consecutive numbers stay consecutive.
+    numbered_spans = [(number, record, span) for record in originals for number, span in enumerate(spans[record])]
+    for _, record, span in sorted(numbered_spans, key=itemgetter(0)):
+        field = _list_fields(record.entry)[span.field] or b""
+        keeps_length[span.text] = keeps_length.get(span.text, False) or is_binary(field)
     used = {_encode(text) for record in inputs for _, text in iter_parts(record.entry)}
     source = IdSource(used, lowest_number=_COUNTS_PER_INPUT * (len(inputs) + count))
 
@@ -82,49 +89,75 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dic
     """Return what to replace in each record: its own ids, those of other records that it names, and its key."""
     distinct_parts = {part for record in records for part in iter_parts(record.entry)}
     variety = {path: number / len(records) for path, number in Counter(path for path, _ in distinct_parts).items()}
-    own_ids = {record: list(_choose_ids(record.entry, id_paths, variety)) for record in records}
+    own_ids = {record: _choose_ids(record.entry, id_paths, variety) for record in records}
     distinctive_ids = {text for ids in own_ids.values() for _, text in ids if not may_occur_by_chance(text)}
 
     located = {}
     for record, ids in own_ids.items():
         entry = record.entry
-        texts = distinctive_ids.intersection(text for _, text in iter_parts(entry))
-        spans = [span for text in texts for span in _find_spans(entry, text)]
-        # A small number may also be an amount, so it is replaced only at the place of the id.
-        spans += [span for path, text in ids if text not in texts for span in _find_spans_at(entry, text, path)]
+        spans: list[_Span] = []
+        for path, text in {*ids, *(part for part in iter_parts(entry) if part[1] in distinctive_ids)}:
+            if text in distinctive_ids and not text.isdigit():
+                spans += _find_spans(entry, text)
+            elif (path, text) in ids or _has_id_name(path):
+                # A number may also be an amount or a year, so it is replaced only at the place of an id.
+                spans += _find_spans_at(entry, text, path)
         if entry.key and not any(span.field == 0 for span in spans):
             spans.append(_Span(0, 0, entry.key))
         located[record] = _remove_overlaps(spans)
     return located
 
 
-def _choose_ids(
-    entry: Entry, id_paths: Collection[PartPath], variety: Mapping[PartPath, float]
-) -> Iterator[tuple[PartPath, str]]:
-    """Yield the ids of a record. If an output repeats a whole document, that is the field which is most like an id.
+def _choose_ids(entry: Entry, id_paths: Collection[PartPath], variety: Mapping[PartPath, float]) -> set[_Part]:
+    """Return the ids of a record: the linked parts, and each other field by which a service may tell records apart.
 
-    ``variety`` has the number of different texts at each path, as a share of the number of records.
+    A link may rest on any field that happens to be unique, such as a name. If it rests on a whole document, the field
+    that is most like an id stands for that. ``variety`` has the number of different texts at each path, as a share of
+    the number of records.
     """
 
-    def rate(part: tuple[PartPath, str]) -> tuple[object, ...]:
+    def rate(part: _Part) -> tuple[object, ...]:
         path, text = part
-        has_id_name = _ID_NAME.search(str(path[-1])) is not None
-        is_time = ":" in text
-        has_letter_and_digit = any(map(str.isalpha, text)) and any(map(str.isdigit, text))
-        return variety[path] >= 1 / 2, has_id_name, not is_time, variety[path], has_letter_and_digit, len(text)
+        is_varied = variety[path] >= _MIN_VARIETY
+        return is_varied, _has_id_name(path), not _is_time(text), variety[path], _is_code(text), len(text)
 
+    fields = _list_plain_parts(entry)
+    varied_fields = [(path, text) for path, text in fields if variety[path] >= _MIN_VARIETY]
+    codes = [(path, text) for path, text in varied_fields if path[0] == "value" and _is_code(text)]
+    ids = {part for part in varied_fields if _has_id_name(part[0])} or set(sorted(codes, key=rate)[-1:])
     for id_path in id_paths:
         linked = [(id_path, text) for text in list_parts(entry, id_path)]
-        min_length = _MIN_BINARY_ID_LENGTH if any(is_binary(_encode(text)) for _, text in linked) else 1
-        plain_parts = [(path, text) for path, text in iter_parts(entry) if _PLAIN_ID.fullmatch(text)]
-        plain_paths = {path for path, _ in plain_parts}
-        fields = [
-            (path, text)
-            for path, text in plain_parts
-            if path[: len(id_path)] == id_path and len(text) >= min_length
-            if not any(path[:length] in plain_paths for length in range(len(id_path), len(path)))
-        ]
-        yield from linked if id_path in plain_paths or not fields else [max(fields, key=rate)]
+        inner_fields = [(path, text) for path, text in fields if path[: len(id_path)] == id_path != path]
+        # A word of a time cannot change by itself. If the next day leaves it as it is, the input cannot be copied.
+        times = [(path, text) for path, text in fields if id_path[: len(path)] == path and _is_time(text)]
+        ids.update([max(inner_fields, key=rate)] if inner_fields else times or linked)
+    return ids
+
+
+def _list_plain_parts(entry: Entry) -> list[_Part]:
+    """Return the parts that may be an id, without their own words. A short word in binary data is rather a number."""
+    binary_roots = {root for root, text in iter_texts(entry) if is_binary(_encode(text))}
+    parts = [(path, text) for path, text in iter_parts(entry) if _PLAIN_ID.fullmatch(text)]
+    paths = {path for path, _ in parts}
+    return [
+        (path, text)
+        for path, text in parts
+        if not any(path[:length] in paths for length in range(len(path)))
+        if len(text) >= _MIN_BINARY_ID_LENGTH or binary_roots.isdisjoint([path[:1], path[:2]])
+    ]
+
+
+def _has_id_name(path: PartPath) -> bool:
+    return _ID_NAME.search(str(path[-1])) is not None
+
+
+def _is_time(text: str) -> bool:
+    return _TIME.search(text) is not None
+
+
+def _is_code(text: str) -> bool:
+    """Return whether a text has letters and digits, as an order number does."""
+    return any(map(str.isalpha, text)) and any(map(str.isdigit, text)) and not _is_time(text)
 
 
 def _find_spans(entry: Entry, text: str) -> Iterator[_Span]:

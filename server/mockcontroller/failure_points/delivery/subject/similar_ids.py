@@ -20,6 +20,7 @@ _LOW_BYTES = bytes(range(128))
 
 _DATE = re.compile(rb"[12][0-9]{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12][0-9]|3[01])")
 _NUMBER = re.compile(rb"[0-9]+")
+_DECIMAL = re.compile(rb"-?[0-9]+\.[0-9]+")
 _LETTER = re.compile(rb"[A-Za-z]")
 _WORD_IN_BINARY = re.compile(rb"[0-9A-Za-z]{3,}")
 """A shorter word in binary data is rather a part of a number."""
@@ -32,7 +33,9 @@ _VARIED_BYTES = 3
 def is_binary(data: bytes) -> bool:
     """Return whether a key or a value is no text. A length in such data would be wrong after an id has grown."""
     text = decode_text(data)
-    return not text.replace("\t", "").isprintable() and parse_json(text) is None
+    # A line feed at the start is the length of an Avro string, or the tag of a Protobuf field.
+    is_text = (text[:1] + "".join(text[1:].split())).isprintable()
+    return not is_text and parse_json(text) is None
 
 
 class _Counter(NamedTuple):
@@ -123,6 +126,9 @@ def _choose_alphabets(model: bytes) -> dict[int, bytes]:
         if not words:
             return dict.fromkeys(range(end)[-_VARIED_BYTES:], _LOW_BYTES)
         start, end = words[-1].span()
+    elif _DECIMAL.fullmatch(model):
+        # Further digits after the point would be rounded away.
+        end = model.index(b".")
     numbers = list(_NUMBER.finditer(model, start, end))
     if numbers:
         varied = numbers if len(numbers) >= _MIN_NUMBERS_OF_HASH else numbers[-1:]

@@ -72,7 +72,7 @@ async def sink(tmp_path, nursery):
     ports = list(map(Port, run.settings.list_dependencies()))
     profiles = {"Dependency": CallProfile(routine_sizes={len("PING")})}
     with closing(ports[0]), closing(ports[1]), open_endpoints(ports, profiles, nursery) as endpoints:
-        reference = build_run("abc", inputs="abc", prints=True)
+        reference = build_run("abc", inputs="abcd", prints=True, topics={"failed": "d"})
         run.context = replace(run.context, endpoints=endpoints, output_command=database, reference=reference)
         for endpoint in endpoints.values():
             endpoint.begin_run(run.context.has_work)

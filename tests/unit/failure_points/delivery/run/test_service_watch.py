@@ -251,6 +251,19 @@ async def test_backlog_stalls_only_once_no_further_id_arrives(run, commits, auto
         assert (await wait(2)).reason is StopReason.STALLED
 
 
+async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for_that(run, autojump_clock):
+    async with watch_service(run) as wait:
+        await wait(20)
+        run.write("abc")
+        run.commit(3)
+        assert await wait(QUIET_S + 1)
+    add_backlog(run, "defghi")
+
+    async with watch_service(run) as wait:
+        assert await wait(39) is None
+        assert (await wait(2)).reason is StopReason.STALLED
+
+
 async def test_backlog_that_is_committed_without_its_output_is_no_stall(run, autojump_clock):
     await learn_pace(run)
     add_backlog(run, "defg")

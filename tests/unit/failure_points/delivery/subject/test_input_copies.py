@@ -9,6 +9,7 @@ import pytest
 
 from kafkaproto.records import Header
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from mockcontroller.failure_points.delivery.model.links import find_link
 from mockcontroller.failure_points.delivery.model.parts import KEY, VALUE
 from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, copy_inputs
 
@@ -38,6 +39,7 @@ def list_copies(inputs, path, count=1500):
         ([str(uuid.uuid5(uuid.NAMESPACE_DNS, str(n))) for n in range(20)], r"\w{8}-\w{4}-5\w{3}-[89ab]\w{3}-\w{12}"),
         (["alice", "bob", "Carol", "dave"], "[A-Za-z]{3,5}"),
         (["甲", "乙"], r"[甲乙]\d+"),
+        ([number / 4 for number in range(41, 61) if number % 4], r"\d+\.\d\d?"),
         (list(range(1, 21)), r"\d{4}"),
     ],
 )
@@ -101,6 +103,32 @@ def test_binary_record_keeps_its_length_and_its_other_bytes(template, path):
     assert len({entry.key for entry in copies if len(entry.key) == 8}.difference(keys)) == 1500
 
 
+@pytest.mark.parametrize(
+    ("build_order", "new_names"),
+    [
+        (lambda n: {"order_id": f"ORD-{1000 + n}", "customer_id": f"C{100 + n}"}, {"order_id", "customer_id"}),
+        (lambda n: {"id": 1000 + n, "customer_id": n % 4, "name": f"name{chr(97 + n)}"}, {"id", "name"}),
+        (lambda n: {"id": n, "amount": 3}, {"id"}),
+        (lambda n: {"order": f"A{7000 + n}", "buyer": f"buyer{chr(97 + n)}"}, {"order", "buyer"}),
+        (lambda n: {"id": 2010 + n, "amount": 2010, "day": "2024-03-01"}, {"id"}),
+    ],
+)
+def test_id_is_replaced_although_the_link_rests_on_another_field(build_order, new_names):
+    inputs = build_inputs([json.dumps(build_order(number)).encode() for number in range(1, 21)])
+    link = find_link(inputs, [record.entry._replace(value=b" " + record.entry.value) for record in inputs])
+
+    (copies,) = copy_inputs(inputs, [link.input_path], count=20)
+
+    pairs = [[json.loads(record.entry.value) for record in copy] for copy in copies]
+    assert {name for new, old in pairs for name in new if new[name] != old[name]} == new_names
+
+
+def test_text_of_several_lines_is_not_binary():
+    inputs = build_inputs([b"<order>\n<id>%d</id>\n</order>" % number for number in range(1, 21)])
+
+    assert all(re.fullmatch(rb"<order>\n<id>\d{4}</id>\n</order>", each.value) for each in list_copies(inputs, VALUE))
+
+
 def test_last_round_is_complete():
     rounds = copy_inputs(build_orders(["A7001", "A7002", "A7003"]), [ID], count=4)
 
@@ -113,6 +141,7 @@ def test_last_round_is_complete():
         (build_inputs([b"\x06A%d" % number for number in range(10, 30)]), VALUE, "too few unused ids"),
         (build_orders(["A7001", "A7002"], text="x" * 50_000), ID, "would exceed 64 MiB"),
         (build_orders(["é7001", "é7002"]), ID, "cannot be replaced"),
+        (build_orders(["2026-01-31T10:00:01Z", "2026-01-31T10:00:02Z"]), (*ID, 4), "cannot be replaced"),
     ],
 )
 def test_input_that_cannot_be_copied_is_rejected_with_the_reason(inputs, path, message):

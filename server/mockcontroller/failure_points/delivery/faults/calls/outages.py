@@ -110,7 +110,7 @@ class LongOutage(_Outage):
     def explain_loss(self, ledger: Ledger) -> str | None:
         return (
             "it gives up a record after its last retry, and commits the offset; retry for ever, exit with an error and "
-            "without that commit, or write the record to another topic"
+            "without that commit, or write the whole record to another topic"
         )
 
     def describe_unseen(self, ledger: Ledger) -> str | None:
@@ -119,27 +119,34 @@ class LongOutage(_Outage):
             return None
         seconds = self.words["delay"]
         option = f"--faults '{self.name} delay={_LONGER_FACTOR * seconds:g}@{self.point.api}'"
-        return f"its behaviour after the last retry, since it had not given up after {seconds:g} s ({option})"
+        return f"the behaviour after the last retry, which an outage of {seconds:g} s did not show ({option})"
 
 
 class _LetterWatch:
-    """Looks for the value of an input in the topics that the application does not write without faults."""
+    """Looks for the value of an input in a topic that lacks that value without faults."""
 
     def __init__(self, run: RunContext) -> None:
         assert run.reference is not None
         self._run = run
-        self._values = {record.entry.value for record in run.reference.inputs}
-        self._usual_topics = {run.workspace.expand(write.topic) for write in run.reference.writes}
+        self._reference = run.reference
         self._known_count = len(run.traffic.sent)
+        self._unusual_values: dict[str, list[bytes | None]] = {}
 
     def has_new_letter(self) -> bool:
         """Return whether the application has sent such a record since the last look."""
+        workspace = self._run.workspace
         batches = self._run.traffic.sent[self._known_count :]
         self._known_count += len(batches)
-        entries = [
-            self._run.workspace.reader.read_record(record, batch.partition)
-            for batch in batches
-            if batch.topic not in self._usual_topics
-            for record in batch.list_records()
-        ]
-        return bool(entries) and any(map(ValueSearch(entries).contains, self._values))
+        for batch in batches:
+            entries = [workspace.reader.read_record(record, batch.partition) for record in batch.list_records()]
+            if any(map(ValueSearch(entries).contains, self._list_unusual_values(workspace.restore(batch.topic)))):
+                return True
+        return False
+
+    def _list_unusual_values(self, topic: str) -> list[bytes | None]:
+        if topic not in self._unusual_values:
+            writes = [write for write in self._reference.writes if write.topic == topic]
+            usual = ValueSearch([entry for write in writes for entry in write.entries])
+            values = [record.entry.value for record in self._reference.inputs]
+            self._unusual_values[topic] = [value for value in values if not usual.contains(value)]
+        return self._unusual_values[topic]

@@ -141,7 +141,8 @@ class Backlog(_Copies):
     def explain_stall(self) -> str | None:
         return (
             "it stops at a limit of pending records or at a full queue, and never goes on; lower that count for each "
-            "record that leaves, also for a dropped one, and resume the paused partitions"
+            "record that leaves, also for a dropped one, and resume the paused partitions; if one poll only takes that "
+            "long, raise --timeout"
         )
 
 
@@ -160,6 +161,16 @@ class InPortions(_Copies):
     """The copies of a backlog arrive in small portions. This is the control of a backlog that lacks records."""
 
     name = "in-portions"
+
+    def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
+        """Put two copies of each original into one portion.
+
+        A backlog has many in one poll, of which a service may rightly keep only the latest for each customer.
+        """
+        size = _PORTION_SIZE // 2
+        places = [(number, index) for number, copies in enumerate(rounds) for index in range(len(copies))]
+        ordered = sorted(places[: self.record_count], key=lambda place: (place[0] // 2, place[1] // size))
+        return [rounds[number][index] for number, index in ordered]
 
     async def _write(self, run: RunContext, copies: Sequence[Copy], receipts: Receipts) -> None:
         allowed_count = receipts.missing_count

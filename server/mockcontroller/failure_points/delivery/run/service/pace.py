@@ -31,6 +31,8 @@ _PAUSE_FACTOR = 2
 """A pause may be this much longer than in the runs without faults, as on a busy machine."""
 _MAX_BATCH_WAIT_S = 5.0
 """The longest usual time for which a poll collects a batch."""
+_MAX_POLL_INTERVAL_S = 300.0
+"""The default of max.poll.interval.ms."""
 _FIRST_COMMIT_WAIT_S = 65.0
 """Longer than the default commit intervals, of which Kafka Connect has the longest."""
 
@@ -105,6 +107,7 @@ class Pace:
         self._longest_pause_s = 0.0
         self._longest_idle_s = 0.0
         self._longest_stuck_s = 0.0
+        self._longest_output_wait_s = 0.0
 
     def learn_end(self, status: Status) -> None:
         """Take in the last status of a run without faults."""
@@ -122,6 +125,10 @@ class Pace:
         self._longest_pause_s = max(self._longest_pause_s, longest_pause_s)
         self._longest_idle_s = max(self._longest_idle_s, longest_idle_s)
         self._longest_stuck_s = max(self._longest_stuck_s, longest_stuck_s)
+
+    def learn_output_wait(self, seconds: float) -> None:
+        """Take in a time in which a run without faults had fetched its input, and was silent before an output."""
+        self._longest_output_wait_s = max(self._longest_output_wait_s, seconds)
 
     @property
     def retry_idle_s(self) -> float:
@@ -150,7 +157,7 @@ class Pace:
         """Return why the service must be stopped now, if it must."""
         timeout = self._choose_timeout(status)
         if self._owes_copies(status):
-            return StopReason.STALLED if status.stuck_s > timeout else None
+            return StopReason.STALLED if status.stuck_s > max(timeout, self._estimate_poll_s(status)) else None
         if self.is_caught_up(status):
             if self.compute_remaining_quiet_s(status) <= 0:
                 return StopReason.COMMITTED if self._has_offsets(status) else StopReason.QUIET
@@ -181,6 +188,13 @@ class Pace:
             return False
         has_committed_topic = any(backlog.is_committed for backlog in status.backlog.values())
         return bool(self._list_uncommitted(status)) or not has_committed_topic
+
+    def _estimate_poll_s(self, status: Status) -> float:
+        """Return how long a service may work on the missing copies before it writes, if one poll has them all."""
+        if status.may_reject_input:
+            return 0.0
+        seconds = self._longest_output_wait_s * status.missing_id_count / max(self._input_count, 1)
+        return min(seconds, _MAX_POLL_INTERVAL_S)
 
     def _choose_timeout(self, status: Status) -> float:
         if not status.may_reject_input or not status.has_polled:

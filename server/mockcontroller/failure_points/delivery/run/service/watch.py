@@ -272,12 +272,27 @@ class ServiceWatch:
         if reason is StopReason.STALLED:
             is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
             return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
+        commit_wait_s = 0.0
         if self._is_baseline:
             pace.learn_end(status)
             pace.written_topics.update(map(self._run.workspace.restore, self._activity.writes))
+            pace.endless_topics.update(map(self._run.workspace.restore, self._endless_topics))
             idle_since = self._clock.get_last_change(self._sources)
             for endpoint in self._run.endpoints.values():
                 endpoint.record_stop(idle_since, may_flush=status.output_count < status.input_count)
+            commit_wait_s = self._teach_times(status)
+        return ServiceStop(
+            reason,
+            busy_request_count=self._busy_request_count,
+            quiet_s=status.idle_s,
+            has_awaited_retry=status.idle_s >= RETRY_WAIT_S,
+            startup_s=self._clock.get_last_change([_CONNECTION]) - self._clock.start_time,
+            commit_wait_s=commit_wait_s,
+        )
+
+    def _teach_times(self, last_status: Status) -> float:
+        """Let the pace learn the idle times of a run without faults, and return how long it has waited to commit."""
+        pace = self._pace
         gaps = self._clock.list_gaps(self._sources)
         pauses = [0.0]
         commit_wait_s = 0.0
@@ -287,18 +302,9 @@ class ServiceWatch:
                 pauses.append(end - start)
             elif statuses:
                 commit_wait_s += end - start
-        if self._is_baseline:
-            longest_idle_s = max((end - start for start, end in gaps), default=0.0)
-            stuck_times = [each.stuck_s - (each.idle_s if pace.is_caught_up(each) else 0) for _, each in self._history]
-            pace.learn_times(
-                longest_pause_s=max(pauses), longest_idle_s=longest_idle_s, longest_stuck_s=max(stuck_times)
-            )
-            pace.endless_topics.update(map(self._run.workspace.restore, self._endless_topics))
-        return ServiceStop(
-            reason,
-            busy_request_count=self._busy_request_count,
-            quiet_s=status.idle_s,
-            has_awaited_retry=status.idle_s >= RETRY_WAIT_S,
-            startup_s=self._clock.get_last_change([_CONNECTION]) - self._clock.start_time,
-            commit_wait_s=commit_wait_s,
-        )
+            if statuses and statuses[-1].output_count < last_status.output_count:
+                pace.learn_output_wait(end - start)
+        longest_idle_s = max((end - start for start, end in gaps), default=0.0)
+        stuck_times = [each.stuck_s - (each.idle_s if pace.is_caught_up(each) else 0) for _, each in self._history]
+        pace.learn_times(longest_pause_s=max(pauses), longest_idle_s=longest_idle_s, longest_stuck_s=max(stuck_times))
+        return commit_wait_s
