@@ -1,4 +1,4 @@
-"""``mock-controller every-fault`` runs a command once for each fault at each of its requests."""
+"""``every-fault`` runs a command once for each fault at each of its requests."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ import trio
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.tools.arguments import USAGE
 from mockcontroller.command.every_fault_output import ReportOptions, TolerantStream, print_failure
-from mockcontroller.command.every_fault_parser import build_parser
+from mockcontroller.command.every_fault_parser import NAME, build_parser
 from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.command.every_fault_signals import Interruption, list_hangups
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
@@ -59,14 +59,14 @@ class _Invocation(NamedTuple):
     redactor: Redactor
 
 
-def main(argv: Sequence[str]) -> int:
-    """Run the command and return its exit code.
+def main(argv: Sequence[str], name: str = NAME) -> int:
+    """Run the command and return its exit code. Its messages use the ``name`` that the user has typed.
 
     Raises ``SystemExit`` for ``--help``, invalid options and signals.
     """
     own_arguments, command = _split_at_dashes(argv)
-    parser = build_parser()
-    wants_help = "-h" in own_arguments or "--help" in own_arguments
+    parser = build_parser(name)
+    wants_help = not {"-h", "--help", "--version"}.isdisjoint(own_arguments)
     # Without a command the arguments are not parsed, so that the error is about the missing command.
     arguments_to_parse = own_arguments if command or wants_help else []
     option_values = vars(parser.parse_args(arguments_to_parse))
@@ -122,12 +122,12 @@ def _run_trial(parser: argparse.ArgumentParser, invocation: _Invocation, interru
             run = partial(run_trial, client, options, settings, monitor, setup)
             report = trio.run(interruption.run, run, monitor)
     except (BaselineFailedError, DirectoryError, RealBrokerError, TimeoutError) as error:
-        print_failure(redactor.text(str(error)))
+        print_failure(parser.prog, redactor.text(str(error)))
         return None
     except (ValueError, OSError) as error:
         parser.error(redactor.text(str(error)))
     if report is None:
-        print_failure("interrupted before the first case, so no case ran")
+        print_failure(parser.prog, "interrupted before the first case, so no case ran")
     return report
 
 
@@ -142,14 +142,14 @@ def _run_and_report(
     # From here on SIGTERM ends the process, since a pager or a named pipe can stall a report.
     if report is None:
         return EXIT_USAGE
-    rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command)
+    rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command, parser.prog)
     report = redactor.report(report)._replace(commands=rerun_commands)
     errors = invocation.reports.write_files(report, command)
     errors += invocation.reports.print_report(report)
     if report.error is not None:
         errors.insert(0, report.error)
     for error in errors:
-        print_failure(error)
+        print_failure(parser.prog, error)
     if report.wrong or report.failing_risks:
         return EXIT_WRONG
     return EXIT_USAGE if errors else EXIT_RIGHT

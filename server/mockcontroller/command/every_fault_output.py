@@ -17,7 +17,6 @@ from rich.console import Console
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import print_error
-from mockcontroller.command.every_fault_parser import NAME
 from mockcontroller.failure_points.process.client_output import strip_control_codes
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
@@ -107,10 +106,10 @@ class ReportOptions(NamedTuple):
         return [_describe_write_error("standard output", stdout.error)]
 
 
-def print_failure(text: str) -> None:
+def print_failure(program: str, text: str) -> None:
     """Print an error whose first line is its cause. Its further lines keep their breaks and indentation."""
     cause, *details = strip_control_codes(text).splitlines() or [""]
-    print_error(NAME, cause)
+    print_error(program, cause)
     for line in details:
         print(line, file=sys.stderr)
 

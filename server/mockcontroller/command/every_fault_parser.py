@@ -1,4 +1,4 @@
-"""The options and the help of ``mock-controller every-fault``."""
+"""The options and the help of ``every-fault``, which is also a subcommand of ``mock-controller``."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from mockcontroller.options.table import GROUPS, OPTIONS, Option
 
 COMMAND = "every-fault"
 NAME = f"{PROGRAM} {COMMAND}"
+"""The name of the subcommand."""
 
 _DEFAULT_TEXTS = {
     "nodes": "3000, 3001 and 3002, with --release and --behaviour",
@@ -36,20 +37,21 @@ _APPLICATION_HELP = {
 }
 """The mock's options that come first, since an application needs them, and what they mean here."""
 
-_USAGE = f"{NAME} [OPTIONS] -- COMMAND ..."
+_USAGE = "%(prog)s [OPTIONS] -- COMMAND ..."
 
 _DESCRIPTION = """\
-Runs a command without faults, then once for each case, and reports where it goes wrong.
+Tells whether an application loses or duplicates records on real Kafka.
+It runs the command without faults, then once for each case, and reports where it goes wrong.
 
 examples:
   Does a service lose or duplicate records? It runs unmodified, on real brokers:
-    mock-controller every-fault --service --broker-listen 127.0.0.1:9092 --input-topic orders -- \\
+    {name} --service --broker-listen 127.0.0.1:9092 --input-topic orders -- \\
         java -jar billing.jar
   The same for an application that ends by itself:
-    mock-controller every-fault --real-brokers 2 -- \\
+    {name} --real-brokers 2 -- \\
         python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
   Does an admin client survive a leader change or a lost response? It runs on a mock of three controllers:
-    mock-controller every-fault --register 9990=4.0 -- \\
+    {name} --register 9990=4.0 -- \\
         kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
 """
 
@@ -89,19 +91,25 @@ class _Parser(OneLineParser):
         lines += [
             f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
         ]
-        return "\n".join([_build_own_parser(OneLineParser).format_help(), *lines, ""])
+        return "\n".join([_build_own_parser(OneLineParser, self.prog).format_help(), *lines, ""])
 
 
-def build_parser() -> argparse.ArgumentParser:
-    """Build the argument parser."""
-    parser = _build_own_parser(_Parser)
+def build_parser(name: str = NAME) -> argparse.ArgumentParser:
+    """Build the argument parser for the ``name`` that the user has typed."""
+    parser = _build_own_parser(_Parser, name)
     for heading, options in _list_mock_options().items():
         add_options(parser.add_argument_group(heading), options)
     return parser
 
 
-def _build_own_parser(parser_class: type[OneLineParser]) -> argparse.ArgumentParser:
-    parser = parser_class(prog=NAME, usage=_USAGE, description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
+def list_own_options() -> set[str]:
+    """Return the options that the command has beside those of the mock."""
+    return _build_own_parser(OneLineParser, NAME).collect_options()
+
+
+def _build_own_parser(parser_class: type[OneLineParser], name: str) -> OneLineParser:
+    description = _DESCRIPTION.replace("{name}", name)
+    parser = parser_class(prog=name, usage=_USAGE, description=description, epilog=_EPILOG, allow_abbrev=False)
     _add_application_options(parser)
     _add_input_options(parser)
     _add_output_options(parser)
@@ -209,9 +217,9 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
     )
     group.add_argument(
         "--output-http",
-        metavar="ADDRESS",
-        help="stand in for an API at this HOST:PORT on loopback, inject faults there, and judge the requests that "
-        "change something; each response is 200 with {}; default: none",
+        metavar="LISTEN[=TARGET]",
+        help="serve an API at LISTEN, inject faults there, and judge the requests that change something; each response "
+        "is 200 with {}, or that of your own fake API at TARGET; both are HOST:PORT on loopback; default: none",
     )
     group.add_argument(
         "--exactly-once",
@@ -222,8 +230,14 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         "--fail-on",
         metavar="CODE",
         action="append",
-        help=f"exit with 1 if the report has this risk; one of {', '.join(RiskCode)}, or {ALL_RISKS}; repeatable; "
-        "default: none",
+        help=f"exit with 1 if the report has this risk; one of {', '.join(RiskCode)}, or {ALL_RISKS}; repeatable, or "
+        "a list with commas; default: none",
+    )
+    group.add_argument(
+        "--accept-risk",
+        metavar="CODE",
+        action="append",
+        help=f"take this risk out of --fail-on {ALL_RISKS}; repeatable, or a list with commas; default: none",
     )
     group.add_argument(
         "--ordered",
@@ -283,8 +297,8 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         metavar="COMMAND",
         help="run this command once, without faults, and start every run with its changes; it takes "
         "the same placeholders, and is split into arguments as by a shell; with fixed names, {work_dir}, "
-        "--dependency or --output-command, or if it names a topic or the group of a run, it runs before each; "
-        "default: none",
+        "--dependency, --output-command or a TARGET of --output-http, or if it names a topic or the group of a run, "
+        "it runs before each; default: none",
     )
     group.add_argument(
         "--pairs",

@@ -72,6 +72,7 @@ if TYPE_CHECKING:
         output_topic: str | Sequence[str]
         output_command: str | Sequence[str]
         fail_on: str | Sequence[str]
+        accept_risk: str | Sequence[str]
         dependency: str | Sequence[str]
         output_http: str
         input_command: str | Sequence[str]
@@ -113,7 +114,7 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
     ``real_brokers`` needs a command, and makes this judge its records. The command line's options for applications
     then apply, such as ``service``, ``input_topic``, ``output_command`` and ``exactly_once``. ``service`` implies
-    ``real_brokers=2``. The risks that ``fail_on`` names are the report's ``failing_risks``.
+    ``real_brokers=2``. The report's ``failing_risks`` are those of ``fail_on``, less those of ``accept_risk``.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.

@@ -18,12 +18,14 @@ _OPTIONS_NOT_RERUN = (*CASE_OPTIONS, "--format", "--junit-xml", "--html")
 """The options that select cases or reports. The command line that reruns a single case omits them."""
 
 
-def format_rerun_commands(report: Report, own_arguments: Sequence[str], command: Sequence[str]) -> dict[str, str]:
+def format_rerun_commands(
+    report: Report, own_arguments: Sequence[str], command: Sequence[str], program: str = "mock-controller every-fault"
+) -> dict[str, str]:
     """Return the command for each case, by its name. ``own_arguments`` are those before the two dashes."""
     kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
     commands = {}
     for result in report.results:
-        arguments = ["mock-controller", "every-fault", *list_case_arguments(result)]
+        arguments = [*program.split(), *list_case_arguments(result)]
         commands[result.name] = shlex.join([*arguments, *kept_arguments, "--", *command])
     return commands
 

@@ -54,8 +54,13 @@ class Risk(NamedTuple):
         """What a report prints before its message."""
         return f"risk {self.code}{' (fails by --fail-on)' if self.fails else ''}"
 
+    @property
+    def text(self) -> str:
+        """The message, and how to accept the risk if it fails the trial."""
+        return self.message + (f"; to accept this risk, add --accept-risk {self.code}" if self.fails else "")
+
     def __str__(self) -> str:
-        return f"{self.title}: {self.message}"
+        return f"{self.title}: {self.text}"
 
     def as_json(self) -> dict[str, object]:
         """Return the JSON form."""

@@ -37,7 +37,7 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
         ElementTree.SubElement(test_case, "skipped", message="not run, since every-fault ended early")
     for risk in report.failing_risks:
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=f"risk {risk.code}")
-        ElementTree.SubElement(test_case, "failure", type=risk.code, message=risk.message)
+        ElementTree.SubElement(test_case, "failure", type=risk.code, message=risk.text)
     if report.error is not None:
         # Without this, a CI server would show a run that proves nothing as passed.
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")

@@ -68,7 +68,7 @@ def _list_application_lines(report: Report, reruns: Mapping[str, Rerun], width: 
     for result in report.wrong:
         yield from _list_case_lines(result, reruns)
     for risk in report.risks:
-        yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.message)
+        yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
     if report.results:
         yield Text()
         yield from _list_cases(report, width)

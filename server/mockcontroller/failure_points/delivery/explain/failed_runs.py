@@ -59,7 +59,7 @@ def _check_caller(ledger: Ledger) -> None:
 
 def _describe_unused_dependencies(ledger: Ledger) -> Iterator[str]:
     has_work = any(call.phase is Phase.WORK for log in ledger.call_logs for call in log.calls)
-    for dependency, calls, invalid_count, _ in ledger.call_logs:
+    for dependency, calls, invalid_count, *_ in ledger.call_logs:
         if invalid_count:
             yield f"{dependency}: a request is not plain HTTP/1, so it cannot be judged; use http://{dependency.listen}"
         elif ledger.accepted_calls and calls and not has_work:
@@ -68,7 +68,7 @@ def _describe_unused_dependencies(ledger: Ledger) -> Iterator[str]:
                 "let that command make several calls, and flush each line"
             )
         elif not calls:
-            subject = "no request that changes anything" if dependency.target is None else "nothing"
+            subject = "no request that changes anything" if dependency.is_http else "nothing"
             yield (
                 f"{dependency}: without any fault the application sends {subject} there, so no fault would reach it; "
                 f"point it at {dependency.listen}"

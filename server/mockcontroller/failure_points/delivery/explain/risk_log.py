@@ -252,7 +252,7 @@ class RiskLog:
         places = list(map(str, unreached))
         clauses = ["check that a slow or failed write there prevents the commit"]
         has_lines = baseline.outputs.has_command or (baseline.outputs.is_printed and baseline.has_input)
-        if has_lines and not self.has_reached_lines and not any(dependency.target for dependency in unreached):
+        if has_lines and not self.has_reached_lines and all(dependency.is_http for dependency in unreached):
             is_printed = baseline.outputs.is_printed
             places.append("the printed lines" if is_printed else "the file or database of --output-command")
             if baseline.settings.dependency:

@@ -8,10 +8,11 @@ from __future__ import annotations
 
 import enum
 from collections import Counter
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import pairwise
 from time import time as read_wall_clock
+from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -61,6 +62,8 @@ class CallLog(NamedTuple):
     """The requests to ``--output-http`` that were not plain HTTP/1."""
     undecoded_encodings: Sequence[str] = ()
     """The values of ``Content-Encoding`` with which a request to ``--output-http`` could not be decoded."""
+    statuses: Mapping[tuple[str, int | None], int] = MappingProxyType({})
+    """The number of responses of ``--output-http`` for each route and status. A target may also send no response."""
 
 
 class CallProfile(NamedTuple):
@@ -93,8 +96,8 @@ def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool
     If a service ``is_called``, its first record is a part of its start, since only the response shows that input.
     """
     profile = CallProfile()
-    # The requests to the stand-in are the output itself.
-    if logs[0].dependency.target is not None:
+    # The requests to --output-http are the output itself.
+    if not logs[0].dependency.is_http:
         calls = [call for log in logs for call in log.calls]
         startup_sizes = set() if is_called else _collect_startup_sizes(calls, record_count * len(logs))
         idle_sizes = {call.size for call in calls if call.phase is Phase.IDLE}

@@ -20,16 +20,25 @@ class Dependency(NamedTuple):
     listen: Address
     target: Address | None = None
 
+    @property
+    def is_http(self) -> bool:
+        """Whether it is that of ``--output-http``, whose requests are parsed and judged."""
+        return self.api == HTTP_API
+
     def __str__(self) -> str:
-        return f"--output-http {self.listen}" if self.target is None else f"--dependency {self.listen}={self.target}"
+        addresses = str(self.listen) if self.target is None else f"{self.listen}={self.target}"
+        return f"{'--output-http' if self.is_http else '--dependency'} {addresses}"
 
 
 def parse_dependencies(entries: Sequence[str], output_http: object) -> list[Dependency]:
     """Return the dependencies of both options. Raises `OptionError`."""
     if len(entries) > len(DEPENDENCY_APIS):
         raise OptionError(f"--dependency: may be given at most {len(DEPENDENCY_APIS)} times")
-    dependencies = list(map(_parse_entry, DEPENDENCY_APIS, entries))
-    if output_http is not None:
+    pairs = zip(DEPENDENCY_APIS, entries, strict=False)
+    dependencies = [_parse_entry(api, text, "--dependency") for api, text in pairs]
+    if "=" in str(output_http):
+        dependencies.append(_parse_entry(HTTP_API, str(output_http), "--output-http"))
+    elif output_http is not None:
         dependencies.append(Dependency(HTTP_API, _parse_listen(str(output_http), "--output-http")))
     for first, second in product(dependencies, repeat=2):
         if first.target is not None and list_aliases(first.target) == list_aliases(second.listen):
@@ -48,17 +57,18 @@ def list_aliases(address: Address) -> list[Address]:
     return [Address(alias, address.port) for alias in hosts]
 
 
-def _parse_entry(api: str, text: str) -> Dependency:
+def _parse_entry(api: str, text: str, option: str) -> Dependency:
     # A URL is not quoted, since it may have a password.
     if text.count("=") != 1 or "/" in text or "@" in text:
-        raise OptionError("--dependency: expected LISTEN=TARGET, as in 127.0.0.1:15432=127.0.0.1:5432")
+        example = "127.0.0.1:18080=127.0.0.1:8080" if api == HTTP_API else "127.0.0.1:15432=127.0.0.1:5432"
+        raise OptionError(f"{option}: expected LISTEN=TARGET, as in {example}")
     listen_text, target_text = text.split("=")
-    listen = _parse_listen(listen_text, "--dependency")
-    target = _parse_address(target_text, "--dependency")
+    listen = _parse_listen(listen_text, option)
+    target = _parse_address(target_text, option)
     if not target.is_loopback:
         raise OptionError(
-            f"--dependency: the target {target} must be a loopback address, since each run repeats its writes and "
-            "--setup empties its tables; start a throwaway server"
+            f"{option}: the target {target} must be a loopback address, since each run repeats its writes and "
+            "--setup deletes its data; start a throwaway server"
         )
     return Dependency(api, listen, target)
 

@@ -32,7 +32,7 @@ SERVICE_BROKER_COUNT = 2
 """The default of ``--real-brokers`` for a service: the fewest between which a leader can move."""
 
 _TOPIC_SETTINGS = ("input_topic", "output_topic")
-REPEATED_SETTINGS = (*_TOPIC_SETTINGS, "fail_on", "dependency")
+REPEATED_SETTINGS = (*_TOPIC_SETTINGS, "fail_on", "accept_risk", "dependency")
 COMMAND_SETTINGS = ("input_command", "output_command")
 
 
@@ -77,11 +77,13 @@ class DeliverySettings(NamedTuple):
     dependency: Sequence[str] | None = None
     """``LISTEN=TARGET`` for each server outside Kafka that gets faults."""
     output_http: str | None = None
-    """The address of the stand-in for an API."""
+    """The address of the stand-in for an API, or ``LISTEN=TARGET`` to forward its requests."""
     input_command: str | Sequence[str] | None = None
     """The command that calls the service, and prints a line for each accepted call."""
     instances: int | None = None
     """The most processes of a service that run at the same time."""
+    accept_risk: Sequence[str] | None = None
+    """The codes of the risks that do not fail the trial, although ``fail_on`` includes them."""
 
     @property
     def named_faults(self) -> str | None:
@@ -92,6 +94,11 @@ class DeliverySettings(NamedTuple):
     def has_keyed_input(self) -> bool:
         """Whether the key of an input decides its partition. Otherwise the inputs go to each partition in turn."""
         return self.keys is not None or self.key_separator is not None or self.input_format == JSONL
+
+    @property
+    def forwards_http(self) -> bool:
+        """Whether the user's own API responds to the requests of ``output_http``."""
+        return "=" in str(self.output_http)
 
     @property
     def compares_last(self) -> bool:
@@ -119,7 +126,8 @@ class DeliverySettings(NamedTuple):
 
     def fails_on(self, code: RiskCode) -> bool:
         """Whether a risk fails the trial."""
-        return not {code, ALL_RISKS}.isdisjoint(self.fail_on or ())
+        is_named = not {code, ALL_RISKS}.isdisjoint(self._read_codes("fail_on"))
+        return is_named and code not in self._read_codes("accept_risk")
 
     def check(self) -> None:
         """Raise `OptionError` if a setting that only applications have is invalid, or would have no effect."""
@@ -138,10 +146,18 @@ class DeliverySettings(NamedTuple):
             raise OptionError(f"{flag(setting)}: expected a name or a list of names")
         return names
 
+    def _read_codes(self, setting: str) -> list[str]:
+        return [code.strip() for names in self._read_names(setting) for code in names.split(",")]
+
     def _check_risks(self) -> None:
-        for code in self._read_names("fail_on"):
+        for code in self._read_codes("fail_on"):
             if code not in (*RiskCode, ALL_RISKS):
                 raise OptionError(f"--fail-on {code}: expected one of {', '.join(RiskCode)}, or {ALL_RISKS}")
+        for code in self._read_codes("accept_risk"):
+            if code not in list(RiskCode):
+                raise OptionError(f"--accept-risk {code}: expected one of {', '.join(RiskCode)}")
+        if self.accept_risk and not self.fail_on:
+            raise OptionError(f"--accept-risk requires --fail-on {ALL_RISKS}, without which no risk fails the trial")
 
     def _check_comparison(self) -> None:
         if self.compare not in RECORD_PARTS:

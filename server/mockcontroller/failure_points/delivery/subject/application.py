@@ -90,7 +90,7 @@ def has_fixed_names(client: Command, settings: DeliverySettings) -> bool:
 def has_own_state(client: Command, settings: DeliverySettings) -> bool:
     """Whether the options show that an application has state which a setup must prepare anew for each run."""
     has_files = WORK_DIR in client.run_placeholders or settings.output_command is not None
-    return has_files or bool(settings.dependency) or has_fixed_names(client, settings)
+    return has_files or bool(settings.dependency) or settings.forwards_http or has_fixed_names(client, settings)
 
 
 def build_command(settings: DeliverySettings, name: str) -> Command | None:

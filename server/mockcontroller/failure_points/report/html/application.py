@@ -66,7 +66,7 @@ def _render_run(result: Result, rerun: Rerun) -> str:
 
 def _render_risk(risk: Risk) -> str:
     tone = Tone.BAD if risk.fails else Tone.WARNING
-    return f'<p><strong class="{tone}">{risk.title}:</strong> {escape(risk.message)}</p>'
+    return f'<p><strong class="{tone}">{risk.title}:</strong> {escape(risk.text)}</p>'
 
 
 def _render_lines(lines: Iterable[str], css_class: str = "") -> str:

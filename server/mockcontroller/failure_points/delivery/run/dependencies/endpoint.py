@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 import trio
 
+from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, CallProfile, Phase
 
 if TYPE_CHECKING:
@@ -25,18 +27,27 @@ class Endpoint:
         self.profile = profile
         self.triggers: list[CallTrigger] = []
         self.stored: list[Record] = []
-        """What it has stored in place of the real server."""
+        """The records of the requests to ``--output-http`` that have succeeded."""
         self._nursery = nursery
         self._has_work: Callable[[], bool] = lambda: False
         self._phase = Phase.STARTUP
         self._calls: list[Call] = []
         self._invalid_count = 0
         self._undecoded_encodings: set[str] = set()
+        self._statuses: Counter[tuple[str, int | None]] = Counter()
+        self._forwarded_count = 0
+        """The requests for which the target is yet to send its response."""
 
     @property
     def log(self) -> CallLog:
         """The calls so far."""
-        return CallLog(self.port.dependency, list(self._calls), self._invalid_count, sorted(self._undecoded_encodings))
+        encodings = sorted(self._undecoded_encodings)
+        return CallLog(self.port.dependency, list(self._calls), self._invalid_count, encodings, dict(self._statuses))
+
+    @property
+    def is_busy(self) -> bool:
+        """Whether a connection is open, or the target is still handling a request."""
+        return bool(self.port.connections or self._forwarded_count)
 
     @property
     def pending_count(self) -> int:
@@ -52,6 +63,7 @@ class Endpoint:
         self._has_work = has_work
         self._calls.clear()
         self.stored.clear()
+        self._statuses.clear()
 
     def record_stop(self, idle_since: float, *, may_flush: bool) -> None:
         """Note that a service is stopped, and since when it has had nothing to do."""
@@ -64,6 +76,14 @@ class Endpoint:
     async def serve(self, client: trio.SocketStream) -> None:
         """Serve a connection. Raises ``trio.BrokenResourceError`` if it breaks."""
         raise NotImplementedError
+
+    async def _reject_target(self) -> None:
+        """End the run, since the target cannot be reached. Only the first such error of any dependency is raised."""
+        dependency = self.port.dependency
+        if not self._nursery.cancel_scope.cancel_called:
+            raise UnjudgedRunError(
+                f"{dependency}: cannot connect to {dependency.target}; check that its server is running"
+            )
 
     def _begin_call(self, peer: str, size: int, *, previous: Call | None = None, route: str | None = None) -> Call:
         if self._phase is Phase.STARTUP and self._has_work():

@@ -28,8 +28,8 @@ def open_endpoints(
     """Serve the ports during the block, and yield their endpoints by their names in a point."""
     endpoints: dict[str, Endpoint] = {}
     for port in ports:
-        api, _, target = port.dependency
-        endpoint_class = HttpApi if target is None else Forwarder
+        api = port.dependency.api
+        endpoint_class = HttpApi if port.dependency.is_http else Forwarder
         endpoints[api] = endpoint_class(port, profiles.get(api, CallProfile()), nursery)
         endpoints[api].open()
     yield endpoints
@@ -40,7 +40,7 @@ def open_endpoints(
 async def drain_endpoints(endpoints: Collection[Endpoint]) -> None:
     """Wait until the targets have handled what an ended process had sent."""
     with trio.move_on_after(_DRAIN_TIMEOUT_S):
-        while any(endpoint.port.connections for endpoint in endpoints):  # noqa: ASYNC110 - no single event tells that
+        while any(endpoint.is_busy for endpoint in endpoints):  # noqa: ASYNC110 - no single event tells that
             await trio.sleep(POLL_S)
 
 

@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint, read_peer
 
 if TYPE_CHECKING:
@@ -23,15 +22,10 @@ class Forwarder(Endpoint):
             server = await trio.open_tcp_stream(*target)
         except OSError:
             # In this task, a cancellation while the connection is closed would replace the error.
-            self._nursery.start_soon(self._end_run, f"cannot connect to {target}; check that its server is running")
+            self._nursery.start_soon(self._reject_target)
             return
         async with server:
             await self._forward(client, server)
-
-    async def _end_run(self, problem: str) -> None:
-        """Raise the first such problem of any dependency. The application is not to blame for it."""
-        if not self._nursery.cancel_scope.cancel_called:
-            raise UnjudgedRunError(f"{self.port.dependency}: {problem}")
 
     async def _forward(self, client: trio.SocketStream, server: trio.SocketStream) -> None:
         call: Call | None = None
