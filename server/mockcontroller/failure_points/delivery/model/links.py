@@ -79,7 +79,14 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
     best_rating = max(map(rate, candidates))
     best_links = [link for link in candidates if rate(link) == best_rating]
     pairings = {frozenset((match.output_index, match.origin) for match in candidates[link]) for link in best_links}
-    shortest = min(best_links, key=lambda link: (len(link.input_path) + len(link.output_path), repr(link)))
+    paths = list(dict.fromkeys(path for record in inputs[:_SAMPLE_SIZE] for path, _ in iter_parts(record.entry)))
+
+    def rank(link: Link) -> tuple[object, ...]:
+        # A record's own id usually comes before other unique fields, such as a name or a time.
+        position = paths.index(link.input_path) if link.input_path in paths else len(paths)
+        return len(link.input_path) + len(link.output_path), position, repr(link)
+
+    shortest = min(best_links, key=rank)
     entries = [*outputs, *(record.entry for record in inputs)]
     words = frozenset(word for entry in entries for word in collect_plain_words(decode_text(entry.value or b"")))
     names_others = _names_other_inputs(shortest, candidates[shortest], sample)

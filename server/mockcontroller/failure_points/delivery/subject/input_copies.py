@@ -1,7 +1,8 @@
 """Makes copies of the input that have unused ids and keys.
 
-A *round* has one copy of each record. Within a round, equal ids get the same new id, and so do equal keys. So a refund
-still names its payment, and the two sides of a join still meet.
+A *round* has one copy of each record. Within a round, equal ids get the same new id, and so do equal keys. So the
+two sides of a join still meet, and a refund still names its payment. An id that is a plain number is recognized in
+another record only in the key, or in a field with a name such as ``payment_id``.
 """
 
 from __future__ import annotations
@@ -16,15 +17,15 @@ from typing import NamedTuple
 from mockcontroller.failure_points.delivery.model.copies import Copy
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import may_occur_by_chance
-from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts, iter_texts, list_parts
+from mockcontroller.failure_points.delivery.model.parts import KEY, VALUE, PartPath, iter_parts, iter_texts, list_parts
 from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource, is_binary
 
 MAX_COPIED_BYTES = 64 * 2**20
 """A run keeps each input and each output in memory several times."""
 
 _PLAIN_ID = re.compile(r"[\w.:@+/=-]+")
-_ID_NAME = re.compile(r"(?i:(?:^|[_.-]|uu)id)$|[a-z]I[dD]$")
-_TIME = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?![0-9])|[0-9]:[0-9]{2}:[0-9]")
+_ID_NAME = re.compile(r"(?:(?<!pa)(?<!val)id|_no|number)$", re.IGNORECASE)
+_TIME = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9:.]+(?:Z|[+-][0-9:]+)?)?|[0-9]{2}:[0-9]{2}:[0-9.]+")
 _MIN_VARIETY = 1 / 2
 """A field with fewer different values than that share of the records is rather a category or a foreign key."""
 _MIN_BINARY_ID_LENGTH = 3
@@ -55,34 +56,64 @@ def copy_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count: 
 
     ``id_paths`` are the places in an input by which the outputs are linked to it.
     """
-    originals = sorted(inputs, key=lambda record: (record.entry.offset, record.entry.partition, record.topic))[:count]
-    round_count = math.ceil(count / len(originals))
-    size = round_count * sum(len(field or b"") for record in originals for field in _list_fields(record.entry))
-    if size > MAX_COPIED_BYTES:
-        raise CopyError(f"{count:,} copies of the input would exceed {MAX_COPIED_BYTES // 2**20} MiB")
+    copier = _Copier(inputs, id_paths, count)
+    return [copier.build_round() for _ in range(copier.round_count)]
 
-    spans = _locate_ids(originals, id_paths)
-    keeps_length: dict[bytes, bool] = {}
-    # The ids of one field come one after another, so that consecutive numbers stay consecutive.
-    numbered_spans = [(number, record, span) for record in originals for number, span in enumerate(spans[record])]
-    for _, record, span in sorted(numbered_spans, key=itemgetter(0)):
-        field = _list_fields(record.entry)[span.field] or b""
-        keeps_length[span.text] = keeps_length.get(span.text, False) or is_binary(field)
-    used = {_encode(text) for record in inputs for _, text in iter_parts(record.entry)}
-    source = IdSource(used, lowest_number=_COUNTS_PER_INPUT * (len(inputs) + count))
 
-    rounds = []
-    for _ in range(round_count):
+def check_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count: int) -> None:
+    """Raise `CopyError` if `copy_inputs` would. This is much quicker, since it builds only one round."""
+    copier = _Copier(inputs, id_paths, count)
+    copier.build_round()
+    for _ in range(copier.round_count - 1):
+        copier.take_ids(only_fixed=True)
+
+
+class _Copier:
+    """The records to copy, with the places of their ids. Its calls raise `CopyError`."""
+
+    def __init__(self, inputs: Sequence[Input], id_paths: Collection[PartPath], count: int) -> None:
+        self._count = count
+        self._originals = sorted(inputs, key=lambda record: (*reversed(record.entry.position), record.topic))[:count]
+        self.round_count = math.ceil(count / len(self._originals))
+        size = sum(len(field or b"") for record in self._originals for field in _list_fields(record.entry))
+        if self.round_count * size > MAX_COPIED_BYTES:
+            raise CopyError(f"{count:,} copies of the input would exceed {MAX_COPIED_BYTES // 2**20} MiB")
+
+        self._spans = _locate_ids(self._originals, id_paths)
+        self._keeps_length: dict[bytes, bool] = {}
+        # The ids of one field come one after another, so that consecutive numbers stay consecutive.
+        numbered = [
+            (number, record, span) for record, spans in self._spans.items() for number, span in enumerate(spans)
+        ]
+        for _, record, span in sorted(numbered, key=itemgetter(0)):
+            field = _list_fields(record.entry)[span.field] or b""
+            self._keeps_length[span.text] = self._keeps_length.get(span.text, False) or is_binary(field)
+        used = {_encode(text) for record in inputs for _, text in iter_parts(record.entry)}
+        self._source = IdSource(used, lowest_number=_COUNTS_PER_INPUT * (len(inputs) + count))
+        self._input_ids = {path: _collect_ids(inputs, path) for path in id_paths}
+
+    def build_round(self) -> list[Copy]:
+        """Return a further copy of each record."""
+        new_ids = self.take_ids()
+        records = [
+            record._replace(entry=_replace_spans(record.entry, self._spans[record], new_ids))
+            for record in self._originals
+        ]
+        # An id may be escaped in its record, and so not be found there as it is.
+        if not all(ids.isdisjoint(_collect_ids(records, path)) for path, ids in self._input_ids.items()):
+            raise CopyError("the ids of its input cannot be replaced with unused ones")
+        return list(map(Copy, records, self._originals))
+
+    def take_ids(self, *, only_fixed: bool = False) -> dict[bytes, bytes]:
+        """Return a further id for each old one, or only for those of a fixed length, which can run out."""
         new_ids = {}
-        for text, is_fixed in keeps_length.items():
-            new_id = source.take(text, keeps_length=is_fixed)
-            if new_id is None:
-                raise CopyError(f"its binary records have too few unused ids or keys for {count:,} copies")
-            new_ids[text] = new_id
-        copies = [record._replace(entry=_replace_spans(record.entry, spans[record], new_ids)) for record in originals]
-        rounds.append(list(map(Copy, copies, originals)))
-    _check_ids(inputs, rounds, id_paths)
-    return rounds
+        for text, is_fixed in self._keeps_length.items():
+            if is_fixed or not only_fixed:
+                new_id = self._source.take(text, keeps_length=is_fixed)
+                if new_id is None:
+                    raise CopyError(f"its binary records have too few unused ids or keys for {self._count:,} copies")
+                new_ids[text] = new_id
+        return new_ids
 
 
 def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dict[Input, list[_Span]]:
@@ -102,6 +133,8 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dic
             elif (path, text) in ids or _has_id_name(path):
                 # A number may also be an amount or a year, so it is replaced only at the place of an id.
                 spans += _find_spans_at(entry, text, path)
+            elif path[:1] == KEY:
+                spans += [span for span in _find_spans(entry, text) if span.field == 0]
         if entry.key and not any(span.field == 0 for span in spans):
             spans.append(_Span(0, 0, entry.key))
         located[record] = _remove_overlaps(spans)
@@ -109,7 +142,7 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dic
 
 
 def _choose_ids(entry: Entry, id_paths: Collection[PartPath], variety: Mapping[PartPath, float]) -> set[_Part]:
-    """Return the ids of a record: the linked parts, and each other field by which a service may tell records apart.
+    """Return the ids of a record: the linked parts, and the field by which a service probably tells records apart.
 
     A link may rest on any field that happens to be unique, such as a name. If it rests on a whole document, the field
     that is most like an id stands for that. ``variety`` has the number of different texts at each path, as a share of
@@ -119,19 +152,22 @@ def _choose_ids(entry: Entry, id_paths: Collection[PartPath], variety: Mapping[P
     def rate(part: _Part) -> tuple[object, ...]:
         path, text = part
         is_varied = variety[path] >= _MIN_VARIETY
-        return is_varied, _has_id_name(path), not _is_time(text), variety[path], _is_code(text), len(text)
+        return is_varied, _has_id_name(path), not _is_time(text), variety[path], _is_code(text)
 
     fields = _list_plain_parts(entry)
-    varied_fields = [(path, text) for path, text in fields if variety[path] >= _MIN_VARIETY]
-    codes = [(path, text) for path, text in varied_fields if path[0] == "value" and _is_code(text)]
-    ids = {part for part in varied_fields if _has_id_name(part[0])} or set(sorted(codes, key=rate)[-1:])
+    ids: set[_Part] = set()
     for id_path in id_paths:
-        linked = [(id_path, text) for text in list_parts(entry, id_path)]
         inner_fields = [(path, text) for path, text in fields if path[: len(id_path)] == id_path != path]
-        # A word of a time cannot change by itself. If the next day leaves it as it is, the input cannot be copied.
-        times = [(path, text) for path, text in fields if id_path[: len(path)] == path and _is_time(text)]
-        ids.update([max(inner_fields, key=rate)] if inner_fields else times or linked)
-    return ids
+        linked = [(id_path, text) for text in list_parts(entry, id_path)]
+        is_document = bool(inner_fields) and not all(_TIME.fullmatch(text) for _, text in linked)
+        ids.update([max(inner_fields, key=rate)] if is_document else linked)
+
+    # Only the first such field is taken. A later one is rather a foreign key, which must stay valid.
+    unique = [part for part in fields if variety[part[0]] == 1 and part[0][:1] == VALUE and "[]" not in part[0]]
+    own_ids = [(path, text) for path, text in unique if _has_id_name(path)]
+    if not own_ids and not any(_is_serial(text) for _, text in ids):
+        own_ids = [(path, text) for path, text in unique if _is_serial(text)]
+    return ids.union(own_ids[:1])
 
 
 def _list_plain_parts(entry: Entry) -> list[_Part]:
@@ -139,10 +175,11 @@ def _list_plain_parts(entry: Entry) -> list[_Part]:
     binary_roots = {root for root, text in iter_texts(entry) if is_binary(_encode(text))}
     parts = [(path, text) for path, text in iter_parts(entry) if _PLAIN_ID.fullmatch(text)]
     paths = {path for path, _ in parts}
+    joined_words = {(path[:-2], word) for path, text in parts if "-" in path[-2:-1] for word in re.split("[-_]", text)}
     return [
         (path, text)
         for path, text in parts
-        if not any(path[:length] in paths for length in range(len(path)))
+        if not any(path[:length] in paths for length in range(len(path))) and (path[:-1], text) not in joined_words
         if len(text) >= _MIN_BINARY_ID_LENGTH or binary_roots.isdisjoint([path[:1], path[:2]])
     ]
 
@@ -160,15 +197,21 @@ def _is_code(text: str) -> bool:
     return any(map(str.isalpha, text)) and any(map(str.isdigit, text)) and not _is_time(text)
 
 
+def _is_serial(text: str) -> bool:
+    return text.isdigit() or _is_code(text)
+
+
 def _find_spans(entry: Entry, text: str) -> Iterator[_Span]:
-    """Yield each occurrence of a text, unless it is a part of a longer word."""
+    """Yield each occurrence of a text, unless it is a part of a longer word, or of a time that must stay valid."""
     data = _encode(text)
     for index, field in enumerate(_list_fields(entry)):
         content = field or b""
+        times = [] if _is_time(text) else [range(*time.span()) for time in _TIME.finditer(content.decode("latin-1"))]
         start = content.find(data)
         while start >= 0:
             end = start + len(data)
-            if not content[start - 1 : start].isalnum() and not content[end : end + 1].isalnum():
+            is_word = not content[start - 1 : start].isalnum() and not content[end : end + 1].isalnum()
+            if is_word and not any(start in time for time in times):
                 yield _Span(index, start, data)
             start = content.find(data, start + 1)
 
@@ -204,15 +247,8 @@ def _replace_spans(entry: Entry, spans: Sequence[_Span], new_ids: Mapping[bytes,
     return Entry("", key, value, headers)
 
 
-def _check_ids(inputs: Sequence[Input], rounds: Sequence[Sequence[Copy]], id_paths: Collection[PartPath]) -> None:
-    """Raise `CopyError` unless each round has ids of its own. An id may be escaped, and so not be found as it is."""
-    for path in id_paths:
-        known_ids = {text for record in inputs for text in list_parts(record.entry, path)}
-        for copies in rounds:
-            ids = {text for copy in copies for text in list_parts(copy.record.entry, path)}
-            if not known_ids.isdisjoint(ids):
-                raise CopyError("the ids of its input cannot be replaced with unused ones")
-            known_ids |= ids
+def _collect_ids(records: Sequence[Input], path: PartPath) -> set[str]:
+    return {text for record in records for text in list_parts(record.entry, path)}
 
 
 def _list_fields(entry: Entry) -> list[bytes | None]:

@@ -251,16 +251,17 @@ async def test_backlog_stalls_only_once_no_further_id_arrives(run, commits, auto
         assert (await wait(2)).reason is StopReason.STALLED
 
 
-async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for_that(run, autojump_clock):
+async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for_that(tmp_path, autojump_clock):
+    run = SimulatedRun(tmp_path, quiet_time=QUIET_S)
     async with watch_service(run) as wait:
-        await wait(20)
+        await wait(60)
         run.write("abc")
         run.commit(3)
         assert await wait(QUIET_S + 1)
     add_backlog(run, "defghi")
 
     async with watch_service(run) as wait:
-        assert await wait(39) is None
+        assert await wait(119) is None
         assert (await wait(2)).reason is StopReason.STALLED
 
 

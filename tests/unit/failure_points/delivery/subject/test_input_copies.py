@@ -11,7 +11,7 @@ from kafkaproto.records import Header
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import find_link
 from mockcontroller.failure_points.delivery.model.parts import KEY, VALUE
-from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, copy_inputs
+from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs, copy_inputs
 
 ID = ("value", "id")
 
@@ -64,8 +64,9 @@ def test_default_input_keeps_its_keys_equal_to_its_values_and_above_any_offset()
     assert numbers[0] > 1520
 
 
-def test_time_that_serves_as_the_id_stays_valid():
-    inputs = build_orders([f"2026-01-31T10:00:{second:02}Z" for second in range(20)])
+@pytest.mark.parametrize("form", ["2026-01-31T10:00:{:02}Z", "2026-01-31 10:{:02}:00"])
+def test_time_that_serves_as_the_id_stays_valid(form):
+    inputs = build_orders(list(map(form.format, range(20))))
 
     times = {datetime.fromisoformat(json.loads(entry.value)["id"]) for entry in list_copies(inputs, ID)}
 
@@ -106,14 +107,17 @@ def test_binary_record_keeps_its_length_and_its_other_bytes(template, path):
 @pytest.mark.parametrize(
     ("build_order", "new_names"),
     [
-        (lambda n: {"order_id": f"ORD-{1000 + n}", "customer_id": f"C{100 + n}"}, {"order_id", "customer_id"}),
+        (lambda n: {"order_id": f"ORD-{1000 + n}", "customer_id": f"C{100 + n}"}, {"order_id"}),
+        (lambda n: {"order_number": 1000 + n, "customer_id": f"C{100 + n}"}, {"order_number", "customer_id"}),
+        (lambda n: {"id": f"A{7000 + n}", "customer_id": n % 10, "items": [{"product_id": n}]}, {"id"}),
+        (lambda n: {"order": f"A{7000 + n}", "sku": f"SKU-{100 + n}"}, {"order"}),
         (lambda n: {"id": 1000 + n, "customer_id": n % 4, "name": f"name{chr(97 + n)}"}, {"id", "name"}),
         (lambda n: {"id": n, "amount": 3}, {"id"}),
-        (lambda n: {"order": f"A{7000 + n}", "buyer": f"buyer{chr(97 + n)}"}, {"order", "buyer"}),
+        (lambda n: {"buyer": f"buyer{chr(97 + n)}", "order": f"A{7000 + n}"}, {"order", "buyer"}),
         (lambda n: {"id": 2010 + n, "amount": 2010, "day": "2024-03-01"}, {"id"}),
     ],
 )
-def test_id_is_replaced_although_the_link_rests_on_another_field(build_order, new_names):
+def test_own_id_and_the_linked_field_are_replaced_and_no_other(build_order, new_names):
     inputs = build_inputs([json.dumps(build_order(number)).encode() for number in range(1, 21)])
     link = find_link(inputs, [record.entry._replace(value=b" " + record.entry.value) for record in inputs])
 
@@ -144,6 +148,7 @@ def test_last_round_is_complete():
         (build_orders(["2026-01-31T10:00:01Z", "2026-01-31T10:00:02Z"]), (*ID, 4), "cannot be replaced"),
     ],
 )
-def test_input_that_cannot_be_copied_is_rejected_with_the_reason(inputs, path, message):
+@pytest.mark.parametrize("function", [copy_inputs, check_inputs])
+def test_input_that_cannot_be_copied_is_rejected_with_the_reason(inputs, path, message, function):
     with pytest.raises(CopyError, match=message):
-        list_copies(inputs, path)
+        function(inputs, [path], 1500)

@@ -21,12 +21,13 @@ from mockcontroller.failure_points.delivery.model.arrival import Arrival
 from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.run.receipts import Receipts
 from mockcontroller.failure_points.delivery.run.staging import Progress
-from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, copy_inputs
+from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs, copy_inputs
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
     from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
+    from mockcontroller.failure_points.delivery.model.parts import PartPath
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -53,7 +54,8 @@ class _Copies(Situation):
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         assert run.reference is not None
-        rounds = _copy_work(run.reference, run.work_topics, run.traced_outputs, self.record_count)
+        inputs = _list_work(run.reference, run.work_topics)
+        rounds = copy_inputs(inputs, _list_id_paths(run.traced_outputs), self.record_count)
         copies = self._select(rounds)
         receipts = Receipts(run.traced_outputs, [*run.reference.inputs, *(copy.record for copy in copies)])
         await run.state.staging.wait_for(Progress.DONE)
@@ -141,8 +143,8 @@ class Backlog(_Copies):
     def explain_stall(self) -> str | None:
         return (
             "it stops at a limit of pending records or at a full queue, and never goes on; lower that count for each "
-            "record that leaves, also for a dropped one, and resume the paused partitions; if one poll only takes that "
-            "long, raise --timeout"
+            "record that leaves, also for a dropped one, and resume the paused partitions; if the service needs longer "
+            "for one poll, raise --timeout"
         )
 
 
@@ -165,7 +167,7 @@ class InPortions(_Copies):
     def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
         """Put two copies of each original into one portion.
 
-        A backlog has many in one poll, of which a service may rightly keep only the latest for each customer.
+        In a backlog, one poll has many copies of an original. A service may rightly keep only the latest of those.
         """
         size = _PORTION_SIZE // 2
         places = [(number, index) for number, copies in enumerate(rounds) for index in range(len(copies))]
@@ -207,12 +209,13 @@ def _read_count(fault: str) -> int:
     return int(text)
 
 
-def _copy_work(
-    ledger: Ledger, work_topics: Collection[str], outputs: Mapping[str, TracedOutput], count: int
-) -> list[list[Copy]]:
-    """Return the rounds of copies of a run's input, without its lookup tables. Raises `CopyError`."""
-    inputs = [record for record in ledger.input_records if record.topic in work_topics]
-    return copy_inputs(inputs, dict.fromkeys(output.link.input_path for output in outputs.values()), count)
+def _list_work(ledger: Ledger, work_topics: Collection[str]) -> list[Input]:
+    """Return the input records of a run that get copies. A lookup table gets none."""
+    return [record for record in ledger.input_records if record.topic in work_topics]
+
+
+def _list_id_paths(outputs: Mapping[str, TracedOutput]) -> list[PartPath]:
+    return list(dict.fromkeys(output.link.input_path for output in outputs.values()))
 
 
 def _find_obstacle(baseline: Baseline, count: int) -> str | None:
@@ -220,8 +223,9 @@ def _find_obstacle(baseline: Baseline, count: int) -> str | None:
         return obstacle
     if not baseline.traced_outputs:
         return "no id of --input certainly reaches an output"
+    inputs = _list_work(baseline.first.ledger, baseline.work_topics)
     try:
-        _copy_work(baseline.first.ledger, baseline.work_topics, baseline.traced_outputs, count)
+        check_inputs(inputs, _list_id_paths(baseline.traced_outputs), count)
     except CopyError as error:
         return str(error)
     return None

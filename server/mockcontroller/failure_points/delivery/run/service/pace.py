@@ -11,6 +11,7 @@ from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaupgrade.text.wording import format_names
+from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S
 from mockcontroller.failure_points.delivery.model.ledger import StopReason
 
 if TYPE_CHECKING:
@@ -191,7 +192,8 @@ class Pace:
 
     def _estimate_poll_s(self, status: Status) -> float:
         """Return how long a service may work on the missing copies before it writes, if one poll has them all."""
-        if status.may_reject_input:
+        # A timer looks the same as work, so a timeout that the user has chosen is not extended.
+        if status.may_reject_input or self._settings.timeout != DEFAULT_TIMEOUT_S:
             return 0.0
         seconds = self._longest_output_wait_s * status.missing_id_count / max(self._input_count, 1)
         return min(seconds, _MAX_POLL_INTERVAL_S)
