@@ -62,7 +62,7 @@ def test_relay_that_commits_past_a_rejected_write_loses_it():
     (result,) = every_fault([*RELAY, "--failed-write=ignore"], real_brokers=1, faults=REJECTION).results
 
     assert result.shown == "lost 3/3"
-    assert "goes on after a send has failed for good" in result.delivery.cause
+    assert "after its write had failed" in result.delivery.cause
 
 
 def test_relay_that_exits_at_a_rejected_write_is_restarted_and_keeps_its_order():

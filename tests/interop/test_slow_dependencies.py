@@ -48,6 +48,7 @@ def test_right_response_ends_a_long_outage(after_retries):
 
     assert [(result.right, result.is_counted) for result in report.results] == [(True, True)], report
     assert list_unseen(report) == []
+    assert ("(dead letters)" in str(report)) == (after_retries == "dead-letter")
 
 
 def test_report_says_that_endless_retries_were_not_seen_to_end():

@@ -61,6 +61,8 @@ class _Display(Monitor):
             # Any other difference is usually a risk, which only the report can tell.
             remark = "allowed" if result.outcome is Outcome.DUPLICATED else "see the report"
             verdict = f"{result.shown} ({remark})" if result.is_tolerated else result.shown
+            if result.right and result.delivery is not None and result.delivery.diverted:
+                verdict = f"{result.shown} (dead letters)"
             self._print(f"[{progress.done}/{progress.total}] {result.name}: {verdict}", "" if result.right else "red")
 
     def _show_progress(self, progress: Progress) -> None:

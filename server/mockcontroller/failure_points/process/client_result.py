@@ -31,11 +31,11 @@ def describe_exit(result: ClientResult) -> str:
     return f"is killed by signal {-result.exit}" if result.exit < 0 else f"exits with {result.exit}"
 
 
-def format_failure(cause: str, result: ClientResult, advice: Iterable[str] = ()) -> str:
-    """Return an error of several lines: the cause, the client's output, and a line for each piece of advice."""
+def format_failure(cause: str, result: ClientResult, advice: Iterable[str] = (), facts: Iterable[str] = ()) -> str:
+    """Return an error of several lines: the cause, further ``facts``, the client's output, and each piece of advice."""
     if result.exit and (error_line := find_error_line(result.output)):
         cause += f"; it printed: {error_line}"
-    return "\n".join([cause, *label_output(result.output), *format_hints(advice)])
+    return "\n".join([cause, *(f"  {fact}" for fact in facts), *label_output(result.output), *format_hints(advice)])
 
 
 def format_hints(advice: Iterable[str]) -> list[str]:

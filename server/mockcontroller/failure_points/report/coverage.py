@@ -30,9 +30,20 @@ class Coverage(NamedTuple):
     """The lines of ``--input-command``."""
     untried_triggers: Sequence[str] = ()
     """The entries of ``not_tried`` that are known triggers of losses. Each gets its own line."""
+    omissions: Sequence[str] = ()
+    """What was not tried although it applies to this application, each with its option."""
 
     def describe(self) -> list[str]:
-        """Return the lines with which a report ends."""
+        """Return lines with the whole coverage."""
+        return [*self.describe_extent(), *self.describe_untried()]
+
+    def describe_untried(self) -> list[str]:
+        """Return lines with all of ``not_tried``."""
+        limits = "; ".join(entry for entry in self.not_tried if entry not in self.untried_triggers)
+        return [f"not tried: {entry}" for entry in (limits, *self.untried_triggers)]
+
+    def describe_extent(self) -> list[str]:
+        """Return lines with the records of a run without faults, and the topics that were not judged."""
         parts = [f"{format_count(self.input, 'input record')}, {self.fetched} fetched"] if self.input else []
         if self.accepted_calls:
             parts.append(format_count(self.accepted_calls, "accepted call"))
@@ -51,8 +62,7 @@ class Coverage(NamedTuple):
         lines = [f"a run without faults had {'; '.join(parts)}"]
         if self.fates:
             counts = ", ".join(f"{count} {fate}" for fate, count in self.fates.items())
-            lines.append(f"its inputs: {counts}")
+            lines.append(f"the inputs of that run: {counts}")
         if self.other_topics:
             lines.append(f"not judged: {format_names('topic', self.other_topics, limit=len(self.other_topics))}")
-        limits = "; ".join(entry for entry in self.not_tried if entry not in self.untried_triggers)
-        return [*lines, *(f"not tried: {entry}" for entry in (limits, *self.untried_triggers))]
+        return lines

@@ -69,10 +69,12 @@ def qualify_verdict(report: Report) -> Iterator[str]:
         yield f"Error: {first_line.rstrip('.:')}."
     allowed = [result for result in report.results if result.is_tolerated and not _is_doubtful(result, report)]
     for outcome, count in _count_outcomes(allowed):
-        yield f"It {_PREDICATES[outcome]} in {format_count(count, 'case')}, where that is allowed."
+        option = " (see --exactly-once)" if outcome is Outcome.DUPLICATED else ""
+        yield f"It {_PREDICATES[outcome]} in {format_count(count, 'case')}, where that is allowed{option}."
     if unmet_count := sum(not result.is_counted for result in report.results):
         yield f"{format_count(unmet_count, 'case')} tested nothing."
-    if report.not_run:
+    # An error already says why cases did not run, and the last line counts them.
+    if report.not_run and report.error is None:
         yield f"{format_count(len(report.not_run), 'further case')} did not run."
     if not report.wrong and report.error is None:
         warnings = f"{format_count(len(report.notes), 'warning')} and " if report.notes else ""
@@ -87,6 +89,8 @@ def label_result(result: Result, report: Report) -> Label:
         return Label(f"{result.shown} (risk)", Tone.BAD if any(risk.fails for risk in risks) else Tone.WARNING)
     if not result.is_counted:
         return Label(result.shown, Tone.MUTED)
+    if result.delivery is not None and result.delivery.diverted:
+        return Label(f"{result.shown} (dead letters)", Tone.WARNING)
     if result.is_tolerated:
         return Label(f"{result.shown} (allowed)", Tone.WARNING)
     return Label(result.shown, Tone.GOOD)

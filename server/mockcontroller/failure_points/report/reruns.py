@@ -31,7 +31,7 @@ class Rerun(NamedTuple):
 
     def list_lines(self) -> list[str]:
         """Return the lines for a plain-text report. The shell text stands alone, so that it is easy to copy."""
-        return [f"to reproduce, {self.advice}:", f"  {self.shell_text}"] if self.advice else [self.shell_text]
+        return [f"to reproduce, {self.advice}:" if self.advice else "to reproduce:", f"  {self.shell_text}"]
 
 
 def describe_rerun(report: Report, result: Result, command: str, encoding: str = "utf-8") -> Rerun:

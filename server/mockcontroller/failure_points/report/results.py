@@ -139,12 +139,19 @@ class Result(NamedTuple):
     @property
     def explanation(self) -> list[str]:
         """With real brokers, lines with the requests around the fault and the usual cause."""
+        return [*self.timeline_lines, *self.cause_lines]
+
+    @property
+    def timeline_lines(self) -> list[str]:
+        """The first part of the `explanation`."""
         if self.delivery is None:
             return []
-        lines = ["requests around the fault:", *(f"  {line}" for line in self.delivery.timeline)]
-        if self.delivery.cause:
-            lines.append(f"usual cause: {self.delivery.cause}")
-        return lines
+        return ["requests around the fault:", *(f"  {line}" for line in self.delivery.timeline)]
+
+    @property
+    def cause_lines(self) -> list[str]:
+        """The second part of the `explanation`, which only a wrong case has."""
+        return [f"usual cause: {self.delivery.cause}"] if self.delivery is not None and self.delivery.cause else []
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON form. A second fault of the same run is under ``and``."""
@@ -246,11 +253,6 @@ class Report(NamedTuple):
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if not self.changes_state and self.compares_output and not self.has_output:
             notes.append("the client changes no state, and prints or returns nothing, so only the exit code was judged")
-        if any(result.right and result.outcome is Outcome.DUPLICATED for result in self.results):
-            notes.append(
-                "some cases have passed with duplicated records; --exactly-once rejects duplicates, except those from "
-                "restarting a command that reads no input"
-            )
         if any(result.offline for result in self.results):
             notes.append(
                 f"{OFFLINE}: not counted, since {OFFLINE_MEANING}; --topic NAME:PARTITIONS:REPLICAS adds replicas"

@@ -69,25 +69,39 @@ def _list_application_lines(report: Report, reruns: Mapping[str, Rerun], width: 
         yield from _list_case_lines(result, reruns)
     for risk in report.risks:
         yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
-    if report.results:
+    # The wrong cases are described above, so a list of those alone would say nothing new.
+    if len(report.results) > len(report.wrong):
         yield Text()
         yield from _list_cases(report, width)
     for note in report.notes:
         yield Text.assemble("\n", ("warning:", "yellow"), " ", note)
     yield Text()
-    yield from map(Text, report.coverage_lines)
+    yield from map(Text, _list_coverage_lines(report))
+
+
+def _list_coverage_lines(report: Report) -> list[str]:
+    """Return what a verdict covers. After a wrong case, that would only push the loss off the screen."""
+    if report.coverage is None:
+        return []
+    if report.wrong:
+        return ["not tried: see --html or --format json, or repair the application and run this again"]
+    return [*report.coverage.describe_extent(), *(f"not tried: {line}" for line in report.coverage.omissions)]
 
 
 def _list_case_lines(result: Result, reruns: Mapping[str, Rerun]) -> Iterator[Text]:
     yield Text()
     yield Text(f"{result.name}: {describe_result(result)}", "red")
+    output_lines = [Text(f"  {line}", "dim") for line in label_last_lines(result.output)]
     if result.delivery is None:
         yield from (Text(f"  {line}", "dim") for line in result.difference[:MAX_SHOWN_ITEMS])
+        yield from output_lines
     else:
+        # The findings and their cause come last, where a terminal still shows them.
         yield Text(f"  the case: {result.description}")
+        yield from (Text(f"  {line}") for line in result.timeline_lines)
+        yield from output_lines
         yield from (Text(f"  {line}", "bold") for line in result.difference)
-    yield from (Text(f"  {line}", "dim") for line in label_last_lines(result.output))
-    yield from (Text(f"  {line}") for line in result.explanation)
+        yield from (Text(f"  {line}") for line in result.cause_lines)
     if reruns:
         yield from (Text(f"  {line}") for line in reruns[result.name].list_lines())
 

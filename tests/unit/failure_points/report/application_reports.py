@@ -5,7 +5,7 @@ from itertools import count
 from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.cases.risks import Risk, RiskCode
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import Commit
+from mockcontroller.failure_points.delivery.model.ledger import Commit, Fetch
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
 from mockcontroller.failure_points.report.coverage import Coverage
 from mockcontroller.failure_points.report.results import Report
@@ -34,7 +34,8 @@ def build_result(name=CRASH, records=INPUTS, *, write_count=2, restart_count=1, 
         build_attempt("Fetch", *["OffsetCommit", "Produce"] * write_count, output=MARKUP),
     ]
     attempts[0] = attempts[0]._replace(signal_time=signal_time)
-    commits = [Commit(Point("OffsetCommit", nth), INPUT_TOPIC, 0, range(nth)) for nth in (1, 2, 3)]
+    commits = [Commit(Point("OffsetCommit", nth), INPUT_TOPIC, 0, range(nth), attempt=0) for nth in (1, 2, 3)]
+    fields["fetches"] = [Fetch(INPUT_TOPIC, 0, range(3), attempt=0, time=0.0)]
     deliveries = {Point("Fetch", 2), Point("Fetch", 3)}
     run = build_run(records, *add_times(attempts), inputs=INPUTS, commits=commits, deliveries=deliveries, **fields)
     usual = build_run(INPUTS, inputs=INPUTS, call_logs=run.call_logs)

@@ -40,7 +40,8 @@ def test_interrupted_trial_is_no_pass():
     lines = str(build_report(OK, error="interrupted", not_run=[CRASH])).splitlines()
 
     assert lines[0].startswith("There is no verdict")
-    assert lines[1] == "Error: interrupted. 1 further case did not run."
+    assert lines[1] == "Error: interrupted."
+    assert lines[-1].endswith("1 not run")
 
 
 def test_loss_that_is_only_a_risk_is_no_pass():
@@ -72,7 +73,27 @@ def test_list_says_what_each_case_did():
 
 
 def test_list_does_not_claim_a_fault_that_has_not_triggered():
-    assert "write 1 (this did not take full effect)" in str(build_report(build_loss(faults=UNTRIGGERED)))
+    assert "write 1 (this did not take full effect)" in str(build_report(OK, build_loss(faults=UNTRIGGERED)))
+
+
+def test_wrong_case_ends_with_its_loss_and_its_cause_and_one_line_on_what_was_not_tried():
+    lines = str(build_report(LOST, not_run=[OK.name])).splitlines()
+
+    starts = [line.split(":")[0].strip() for line in lines[-8:] if line]
+    assert starts[:4] == ["1 lost", "lost input", "usual cause", "to reproduce"]
+    assert starts.count("not tried") == 1
+    assert "broker-crash" not in "".join(lines)
+
+
+def test_case_whose_records_are_dead_letters_says_so():
+    result = OK._replace(delivery=OK.delivery._replace(diverted=2))
+
+    assert "ok (dead letters)" in str(build_report(result))
+
+
+def test_risk_that_fails_has_the_option_that_accepts_it():
+    assert "--accept-risk latest" in str(build_report(OK, risks=[RISK._replace(fails=True)]))
+    assert "--accept-risk" not in str(build_report(OK, risks=[RISK]))
 
 
 def test_narrow_terminal_cuts_nothing_from_the_list():

@@ -8,7 +8,12 @@ from typing import TYPE_CHECKING
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
-from mockcontroller.failure_points.delivery.explain.failed_runs import advise_on_input, describe_input
+from mockcontroller.failure_points.delivery.explain.failed_runs import (
+    advise_on_input,
+    advise_on_responses,
+    describe_input,
+)
+from mockcontroller.failure_points.delivery.explain.progress import describe_responses
 from mockcontroller.failure_points.delivery.model.output import format_examples, shorten
 from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import find_tracing_gap
@@ -78,7 +83,7 @@ def _explain_missing_link(baseline: Baseline, source: str) -> str:
 
 def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
     ledger = baseline.first.ledger
-    advice = list(advise_on_input(ledger, baseline.settings))
+    advice = [*advise_on_responses(ledger), *advise_on_input(ledger, baseline.settings)]
     if LINES not in sources:
         problem = f"it delivers no record to {', '.join(sources)}"
     elif baseline.outputs.has_command:
@@ -104,7 +109,7 @@ def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
         problem += "; it has no input, so add --input-topic"
     elif baseline.reads_input and "ShareFetch" not in baseline.apis:
         problem += "; the input is there before it starts, so it needs auto.offset.reset=earliest"
-    return format_failure(f"without any fault {problem}", ledger.result, advice)
+    return format_failure(f"without any fault {problem}", ledger.result, advice, describe_responses(ledger))
 
 
 def _explain_difference(baseline: Baseline, source: str, comparison: Comparison, findings: Findings) -> str:
@@ -130,6 +135,8 @@ def _advise_on_difference(baseline: Baseline, source: str, findings: Findings) -
     if source == LINES:
         remedy = "compare only a part of each line with --compare-pattern REGEX, or use --output-command"
     advice = [f"if a part varies, such as a time, {remedy}", "if it has local state, put that in {work_dir}"]
+    if baseline.settings.forwards_http:
+        advice.insert(0, "let --setup reset the API behind --output-http, since it remembers the earlier run")
     return (
         [COMPARE_IDS_ADVICE, *advice] if differs_only_beside_ids(findings, baseline, is_without_faults=True) else advice
     )

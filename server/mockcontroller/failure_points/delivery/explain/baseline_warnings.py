@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
-from mockcontroller.failure_points.delivery.model.output import format_examples
+from mockcontroller.failure_points.delivery.model.output import format_examples, quote_text, shorten
+from mockcontroller.failure_points.delivery.model.parts import decode_text
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
@@ -32,6 +33,7 @@ def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] =
     if "Produce" in baseline.apis or not baseline.call_profiles:
         yield from _warn_of_late_commit(account.ledger)
     yield from _warn_of_topics(baseline)
+    yield from _warn_of_equal_keys(baseline)
     if baseline.settings.compares_last:
         yield (
             "only the last value of each key was judged, and no earlier value; numbers were taken for counts, so a "
@@ -102,6 +104,15 @@ def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
     for topic in baseline.outputs.topics:
         if not baseline.first.outputs[topic]:
             yield f"without any fault, topic {topic} gets no record, so no case can show a loss there"
+
+
+def _warn_of_equal_keys(baseline: Baseline) -> Iterator[str]:
+    """Warn of a separator that also occurs in records without a key, as a colon does in JSON."""
+    records = baseline.first.ledger.input_records
+    keys = {record.entry.key for record in records}
+    if baseline.settings.key_separator is not None and len(records) > 1 and len(keys) == 1:
+        key = shorten(quote_text(decode_text(records[0].entry.key or b"")))
+        yield f"all input records have the same key {key}; if the lines of --input have no keys, omit --key-separator"
 
 
 def _warn_of_output(baseline: Baseline) -> Iterator[str]:

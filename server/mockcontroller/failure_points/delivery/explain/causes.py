@@ -1,4 +1,4 @@
-"""The usual cause of each wrong outcome, with its remedy. It is a hint from the requests, and not a finding."""
+"""The usual cause of each wrong outcome, with its remedy. That of a loss follows from the history of its input."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
+from mockcontroller.failure_points.delivery.explain.histories import find_common_history
 from mockcontroller.failure_points.delivery.faults.table import list_faults, sort_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, WriteState
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
@@ -25,7 +26,7 @@ _GENERAL_CAUSES = {
     "counts need --compare last",
     Outcome.REORDERED: "later records are written before a failed send is repeated; enable idempotence, let the client "
     "retry, and write no later record of a key after a send has failed for good",
-    Outcome.FAILED: "every restart fails too, as on state that the first failure left behind; see its last output",
+    Outcome.FAILED: "every restart fails too; see its last output, and check for state that a failure leaves behind",
     Outcome.HUNG: "it ignores an error after which its client stalls, blocks without a timeout, or waits for a count "
     "of records that a restart cannot reach; exit on errors, set timeouts, and end at the input's end offsets",
 }
@@ -52,7 +53,7 @@ def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
         has_changed_records = findings.difference.unexpected.total() >= findings.difference.lost.total()
         if has_changed_records and not any(record.ids for record in findings.fates.select_covered(None)):
             return _GENERAL_CAUSES[Outcome.UNEXPECTED]
-        return _explain_lost_call(findings) or _explain_loss(case, ledger)
+        return _explain_lost_call(findings) or _explain_loss(verdict, baseline)
     if outcome is Outcome.UNEXPECTED and differs_only_beside_ids(findings, baseline):
         return COMPARE_IDS_ADVICE
     if outcome is Outcome.DUPLICATED:
@@ -106,34 +107,25 @@ def _explain_lost_call(findings: Findings) -> str | None:
     )
 
 
-def _explain_loss(case: Case, ledger: Ledger) -> str:
+def _explain_loss(verdict: Verdict, baseline: Baseline) -> str:
+    ledger = verdict.account.ledger.before_rerun or verdict.account.ledger
     if 0 in ledger.acks:
         return "with acks=0 the producer does not learn that a request failed; set acks=all"
-    for fault in sort_faults(case):
-        if cause := fault.explain_loss(ledger):
-            return cause
-    if ledger.may_have_committed_early:
-        return _explain_early_commit(ledger)
+    if history := find_common_history(verdict, baseline):
+        return f"{history.fact}; {history.advice}"
     if ledger.has_aborted:
-        return "it goes on after an aborted transaction; seek back to the committed offsets first"
-    if any(injection.point.api in ("Produce", "InitProducerId") for injection in case):
+        return "a transaction was aborted, and its records were not sent again; seek back, or repeat them"
+    if ledger.has_failed_write and not any(attempt.has_crashed for attempt in ledger.attempts):
         return (
-            "a send failed, and was neither retried nor checked; enable retries and idempotence, and exit with an "
-            "error if a send fails"
+            "a write failed, and its records were not sent again; enable retries and idempotence, check each result, "
+            "and exit with an error if a write fails for good"
         )
-    return "it takes an error or an empty poll for the end of its input; end only at the input's end offsets"
-
-
-def _explain_early_commit(ledger: Ledger) -> str:
-    if ledger.outputs.has_http:
-        return "offsets are committed before the API has responded; check the response, and commit afterwards"
-    if ledger.outputs.has_command:
-        return "offsets are committed before the records are stored; flush the file or commit to the database first"
-    if not ledger.has_output_topic:
-        return "offsets are committed before the lines are printed and flushed; flush each line, and commit afterwards"
+    if not baseline.reads_input:
+        return "the records were never stored, and the application has no input that would show why"
+    restart = "the application was restarted, but " if len(ledger.attempts) > 1 else ""
     return (
-        "offsets are committed before the output is acknowledged, by auto-commit or an early commit; flush the "
-        "producer and check its results, and commit afterwards"
+        f"{restart}no id shows which inputs are lost, so their history is not known; give each record of --input an id "
+        "that reaches an output"
     )
 
 

@@ -4,18 +4,15 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
+from mockcontroller.failure_points.delivery.explain.progress import describe_progress, describe_responses
 from mockcontroller.failure_points.delivery.model.calls import Phase
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
 from mockcontroller.failure_points.process.client_output import last_lines
 from mockcontroller.failure_points.process.client_result import describe_exit, format_failure, format_hints
-
-if TYPE_CHECKING:
-    from mockcontroller.failure_points.process.client_result import ClientResult
 
 _CONNECTION_PROBLEM = re.compile(r"connect|broker|resolv|timed? ?out|\b(?:ssl|tls|dial)", re.IGNORECASE)
 
@@ -26,10 +23,11 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
     if not result.exit:
         _check_caller(ledger)
     if not ledger.requests:
-        raise BaselineFailedError(_explain_missing_connection(result, address))
+        raise BaselineFailedError(_explain_missing_connection(ledger, address))
     unused = list(_describe_unused_dependencies(ledger))
     if result.exit == 0 and unused:
-        raise BaselineFailedError(format_failure(unused[0], result, advise_on_input(ledger, settings)))
+        advice = [*advise_on_responses(ledger), *advise_on_input(ledger, settings)]
+        raise BaselineFailedError(format_failure(unused[0], result, advice, describe_responses(ledger)))
     if result.exit == 0:
         return
 
@@ -42,8 +40,22 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
         cause = f"it does not exit within --timeout {settings.timeout:g}; add --service if it runs until it is stopped"
     else:
         cause = f"it {describe_exit(result)}{observations}"
-    advice = [*advise_on_input(ledger, settings), *unused]
-    raise BaselineFailedError(format_failure(f"without any fault {cause}", result, advice))
+    # A service that waits for a real response has nothing wrong with its input or its addresses.
+    advice = advise_on_responses(ledger)
+    if not advice:
+        remedies = [] if ledger.stop is None or not ledger.stop.remedy else [ledger.stop.remedy]
+        advice = [*remedies, *unused]
+    facts = [*(describe_progress(ledger) if result.exit is None else ()), *describe_responses(ledger)]
+    advice += advise_on_input(ledger, settings)
+    raise BaselineFailedError(format_failure(f"without any fault {cause}", result, advice, facts))
+
+
+def advise_on_responses(ledger: Ledger) -> list[str]:
+    """Return a hint if the application has read from the stand-in for an API, which has no data."""
+    stand_ins = [log for log in ledger.call_logs if log.dependency.target is None]
+    if any(route.startswith(("GET", "HEAD")) for log in stand_ins for route, _ in log.statuses):
+        return ["if it needs real responses, run a fake of that API, and give --output-http LISTEN=TARGET"]
+    return []
 
 
 def _check_caller(ledger: Ledger) -> None:
@@ -103,7 +115,11 @@ def describe_default_input(ledger: Ledger, settings: DeliverySettings) -> str | 
     return f"the numbers 1 to {NUMBERED_COUNT * len(ledger.input_topics)}"
 
 
-def _explain_missing_connection(result: ClientResult, address: str) -> str:
+def _explain_missing_connection(ledger: Ledger, address: str) -> str:
+    result = ledger.result
+    if advice := advise_on_responses(ledger):
+        cause = f"without any fault it sent no request to the brokers at {address}"
+        return format_failure(cause, result, advice, describe_responses(ledger))
     address_advice = "check that it connects to {bootstrap_server} or the address of --broker-listen, without TLS"
     if result.exit is None:
         cause = f"it sent no request to the brokers at {address} in time, so it may have used another cluster, or TLS"

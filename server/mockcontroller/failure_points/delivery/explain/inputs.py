@@ -30,17 +30,26 @@ def describe_record(record: Input) -> str:
 
 
 def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
-    """Yield a line for each of the first lost inputs, with the commit that has passed it."""
+    """Yield a line for each of the first lost inputs, with its id and its commit."""
     certain = _collect_certain_losses(fates)
+    ids = {record.origin: min(record.ids) for record in fates.select_missing(Fate.LOST) if record.origin is not None}
     lost = fates.select_inputs(Fate.LOST)
     for record in lost[:MAX_NAMED_INPUTS]:
         label = "lost input" if record in certain else "probably lost input"
         if record.topic == ACCEPTED_CALLS:
             yield f"{label}: {describe_record(record)}"
         else:
-            yield f"{label}: {_describe_place(record)}, passed by {ledger.find_commit(record) or 'no commit'}"
+            commit = ledger.find_commit(record)
+            clauses = [_describe_place(record), *_describe_id(record, ids.get(record))]
+            yield f"{label}: {', '.join(clauses)}, {'not committed' if commit is None else f'committed by {commit}'}"
     if len(lost) > MAX_NAMED_INPUTS:
         yield f"and {len(lost) - MAX_NAMED_INPUTS:,} more"
+
+
+def _describe_id(record: Input, text: str | None) -> list[str]:
+    """Return a phrase for an id, since the example of a long record may end before it. A whole field needs none."""
+    fields = [decode_text(data or b"") for data in (record.entry.key, record.entry.value)]
+    return [] if text is None or text in fields else [f"id {shorten(quote_text(text))}"]
 
 
 def describe_lossy_commits(fates: Fates, ledger: Ledger) -> dict[Point, str]:

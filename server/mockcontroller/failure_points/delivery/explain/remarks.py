@@ -9,6 +9,7 @@ from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.cases.points import Case, Point
 from mockcontroller.failure_points.delivery.explain.covered_records import cite_rules
+from mockcontroller.failure_points.delivery.explain.progress import describe_rewind
 from mockcontroller.failure_points.delivery.faults.table import list_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.model.output import shorten
@@ -25,7 +26,7 @@ if TYPE_CHECKING:
 
 
 class Remark(NamedTuple):
-    """A sentence about a run. Runs with the same ``text`` share a warning."""
+    """A sentence about a run. Cases with the same texts share a warning."""
 
     text: str
     detail: str = ""
@@ -102,10 +103,15 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
 
 
 def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
-    if ledger.has_stalled and ledger.faults.has_fatal_error:
+    first_part = ledger.before_rerun or ledger
+    was_silent = ledger.has_stalled and ledger.faults.has_fatal_error
+    if was_silent:
         error = "a fault at a dependency" if ledger.faults.has_failed_call else "an error that clients do not retry"
-        text = f"after {error}, the service stayed alive without finishing, and was restarted"
-        yield Remark(text, "in production, something must notice that and restart it")
+        text = f"after {error}, the service made no progress with input left, so the runner restarted it"
+        seconds = 0.0 if first_part.stop is None else first_part.stop.quiet_s
+        yield Remark(text, f"it was silent for {seconds:.0f} s; a longer --quiet-time shows whether it goes on later")
+    if rewind := describe_rewind(first_part):
+        yield Remark("a commit moved an offset backwards, so a restart repeats records", rewind)
     had_seemed_done = ledger.before_rerun is not None and ledger.before_rerun.has_caught_up and not ledger.has_stalled
     if had_seemed_done and ledger.rerun_output_count > 0:
         progress = "committed all input" if ledger.caller is None else "got all calls"
@@ -114,7 +120,9 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if ledger.stop is not None and ledger.stop.reason is StopReason.UNCOMMITTED:
         text = "the service wrote its output, but its offsets left input unread"
         yield Remark(text, "whether it would go on with further input was not checked")
-    was_killed = any(attempt.stop is not None and attempt.stop.was_killed for attempt in ledger.attempts)
+    # A service that waits for its next retry rarely exits in time, and the remark on its silence covers that.
+    attempts = ledger.attempts[len(first_part.attempts) :] if was_silent else ledger.attempts
+    was_killed = any(attempt.stop is not None and attempt.stop.was_killed for attempt in attempts)
     if was_killed or (ledger.second_instance is not None and ledger.second_instance.was_killed):
         yield Remark("the service did not exit in time after SIGTERM, and was killed")
     if any(attempt.stop is not None and attempt.stop.has_late_descendants for attempt in ledger.attempts):

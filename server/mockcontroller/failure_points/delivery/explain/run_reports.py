@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -152,6 +153,11 @@ def _describe_findings(findings: Findings, ledger: Ledger, *, is_complete: bool)
     if findings.unstored:
         yield f"{findings.unstored.total():,} lost although acknowledged: {format_examples(findings.unstored)}"
     others = findings.difference._replace(lost=findings.difference.lost - findings.unstored)
+    input_count = len(findings.fates.select_inputs(Fate.LOST))
+    if is_complete and not findings.unstored and 0 < input_count != others.lost.total():
+        records = format_count(others.lost.total(), "output record")
+        yield f"{format_count(input_count, 'input')} lost, in {records}: {format_examples(others.lost)}"
+        others = others._replace(lost=Counter())
     yield from others.describe(is_complete=is_complete)
     yield from describe_changes(findings)
     if is_complete:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
@@ -17,12 +17,14 @@ from mockcontroller.failure_points.cases.points import (
 )
 from mockcontroller.failure_points.cases.risks import RISKS_AMONG_WARNINGS
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
+from mockcontroller.failure_points.delivery.explain.case_warnings import CaseWarnings
 from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_CASES
 from mockcontroller.failure_points.delivery.explain.risk_log import RiskLog
 from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
 from mockcontroller.failure_points.delivery.explain.untried_triggers import list_untried_triggers
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
 from mockcontroller.failure_points.delivery.selection.samples import APIS_WITH_LAST_REQUEST
 from mockcontroller.failure_points.delivery.verdict.findings import check_acknowledgements
@@ -46,9 +48,7 @@ class Summary:
         self._fetched_topics: set[str] = set()
         self._usual_fates = check_acknowledgements(baseline.first, baseline).fates
         self.risks = RiskLog(baseline, self._usual_fates)
-        self._first_remarks: dict[str, Remark] = {}
-        self._case_names: dict[str, list[str]] = defaultdict(list)
-        """By the text of a remark, the cases that have it."""
+        self._warnings = CaseWarnings()
         self._unseen: dict[str, str] = {}
         """By the name of a case, what its runs have left open."""
 
@@ -57,11 +57,9 @@ class Summary:
         self._other_topics.update(ledger.other_topics)
         self._fetched_topics.update(topic for topic, positions in ledger.fetched.items() if positions)
         for fault in list_faults(case):
-            if text := fault.describe_unseen(ledger):
+            if text := fault.describe_unseen(ledger, self._baseline):
                 self._unseen[format_case(case)] = text
-        for remark in remarks:
-            self._first_remarks.setdefault(remark.text, remark)
-            self._case_names[remark.text].append(format_case(case) or "a run without faults")
+        self._warnings.add(case, remarks)
 
     def build_report(self, results: Sequence[Result], selection: CaseSelection, error: str | None = None) -> Report:
         """Return the report, without its time. ``error`` says how the cluster has failed, if it has."""
@@ -70,6 +68,7 @@ class Summary:
         account = self._baseline.first
         ledger = account.ledger
         triggers = list(list_untried_triggers(results, self._baseline)) if selection.cases else []
+        omissions = [*dict.fromkeys(self._list_untried(results, selection)), *triggers]
         coverage = Coverage(
             input=len(ledger.input_records),
             accepted_calls=len(ledger.accepted_calls),
@@ -79,8 +78,9 @@ class Summary:
             output=self._baseline.record_count,
             judged_topics=list(ledger.outputs.topics),
             other_topics=sorted(self._other_topics),
-            not_tried=[*dict.fromkeys(self._list_untried(results, selection)), *triggers],
-            untried_triggers=triggers,
+            not_tried=[omission.text for omission in omissions],
+            untried_triggers=[trigger.text for trigger in triggers],
+            omissions=[omission.line for omission in omissions if omission.line is not None],
             has_output_command=ledger.outputs.has_command,
             fates=self._usual_fates.count_inputs(),
         )
@@ -111,51 +111,66 @@ class Summary:
                 f"the records in {format_names('topic', topics)} were not judged, beyond "
                 f"acknowledged and abandoned writes; to judge a topic, let {OUTPUT_TOPIC} or --output-topic name it"
             )
-        for text, remark in self._first_remarks.items():
-            names = format_list(list(dict.fromkeys(self._case_names[text])), MAX_NAMED_CASES)
-            yield f"{names}: {text}" + (f"; {remark.detail}" if remark.detail else "")
+        yield from self._warnings.describe()
         clean_seconds = max(ledger.seconds for ledger in self._baseline.ledgers)
         has_hung = any(result.outcome is Outcome.HUNG for result in results)
         if has_hung and not self._baseline.settings.service and 2 * clean_seconds > self._baseline.settings.timeout:
             yield f"a run without faults takes {clean_seconds:.0f} s, so hung may only mean slow; raise --timeout"
 
-    def _list_untried(self, results: Sequence[Result], selection: CaseSelection) -> Iterator[str]:
+    def _list_untried(self, results: Sequence[Result], selection: CaseSelection) -> Iterator[Omission]:
         baseline = self._baseline
         if not selection.cases:
-            yield "any fault, since records are lost without one"
+            yield Omission.show("any fault, since records are lost without one")
             return
         counted_names = {result.name for result in results if result.is_counted}
         if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
-            yield format_list(missed_names, MAX_NAMED_CASES)
-        yield from (self._unseen[result.name] for result in results if result.right and result.name in self._unseen)
+            # The list of cases and the totals have these.
+            yield Omission(format_list(missed_names, MAX_NAMED_CASES))
+        passed_names = [result.name for result in results if result.right]
+        yield from (Omission.show(self._unseen[name]) for name in passed_names if name in self._unseen)
         if selection.omitted_count:
-            yield f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
+            yield Omission.show(f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})")
         coverages = self._measure_coverage(selection)
         if baseline.settings.named_faults is None:
             for fault_class, coverage in coverages.items():
                 yield from fault_class.list_omissions(coverage)
-            yield from self._list_unreached_requests()
+            yield from map(Omission, self._list_unreached_requests())
         else:
-            yield "the cases that --faults omits"
+            yield Omission.show("the cases that --faults omits")
         for fault_class, coverage in coverages.items():
-            yield from fault_class.list_limits(coverage)
+            yield from map(Omission, fault_class.list_limits(coverage))
+        yield from map(Omission, self._list_limits())
+        yield from self._list_uncompared()
+
+    def _list_limits(self) -> Iterator[str]:
+        """Yield what no option of such a trial would try, or what a risk already says."""
+        baseline = self._baseline
         if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
             yield "an auto-commit while a line is not yet printed"
         if baseline.settings.dependency:
             yield "an error in a dependency's own protocol, such as a deadlock"
         if baseline.outputs.has_command and not self.risks.has_reached_lines:
             yield "a slow or failed write to the file or database, and an auto-commit during it"
-        if baseline.settings.compares_ids:
-            yield "the content and the order of records"
-        elif baseline.settings.compares_last:
-            yield "the earlier values of each key"
-        elif not baseline.settings.ordered:
-            yield "the order of records (--ordered)" if baseline.outputs.keyed_sources else "the order of lines"
-        elif any(entry.key is None for entry in baseline.first.output):
-            yield "the order of records without a key"
         if (stop := baseline.first.ledger.stop) is not None:
             yield f"output after {stop.quiet_s:.0f} s of silence (--quiet-time)"
         yield "other effects outside Kafka" if baseline.outputs.is_external else "effects outside Kafka"
+
+    def _list_uncompared(self) -> Iterator[Omission]:
+        baseline = self._baseline
+        if baseline.settings.compares_ids:
+            yield Omission("the content and the order of records")
+        elif baseline.settings.compares_last:
+            yield Omission("the earlier values of each key")
+        elif not baseline.outputs.keyed_sources:
+            yield Omission("the order of lines")
+        elif not baseline.settings.ordered:
+            outputs = [baseline.first.outputs[topic] for topic in baseline.outputs.topics]
+            keys = [[entry.key for entry in entries if entry.key is not None] for entries in outputs]
+            has_repeated_key = any(len(set(each)) < len(each) for each in keys)
+            text = "the order of records (--ordered)"
+            yield Omission.show(text) if has_repeated_key else Omission(text)
+        elif any(entry.key is None for entry in baseline.first.output):
+            yield Omission("the order of records without a key")
 
     def _measure_coverage(self, selection: CaseSelection) -> dict[type[DeliveryFault], FaultCoverage]:
         faults = [fault for case in selection.cases for fault in list_faults(case)]

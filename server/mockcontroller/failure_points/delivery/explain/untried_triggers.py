@@ -10,6 +10,7 @@ from mockcontroller.failure_points.cases.fault_specs import BROKER_FAULTS
 from mockcontroller.failure_points.delivery.faults.mock_actions import BrokerErrors
 from mockcontroller.failure_points.delivery.faults.situations.backlog import Backlog
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, find_class
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Injection
@@ -19,32 +20,41 @@ if TYPE_CHECKING:
 _OPTION = "--faults "
 
 
-def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[str]:
-    """Yield a phrase for each remedy, with the triggers that share it."""
+def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[Omission]:
+    """Yield an omission for each remedy, with the triggers that share it."""
     triggers_by_fault = {}
     triggers_by_remedy = defaultdict(list)
-    for trigger, remedy in _list_table_triggers(results, baseline):
+    for trigger, remedy, is_shown in _list_table_triggers(results, baseline):
         if remedy.startswith(_OPTION):
             triggers_by_fault[remedy.removeprefix(_OPTION)] = trigger
         else:
-            triggers_by_remedy[remedy].append(trigger)
+            triggers_by_remedy[remedy, is_shown].append(trigger)
+    has_defaults = baseline.settings.named_faults is None
     if triggers_by_fault:
-        # A trial of a single case would otherwise end with a line for each other fault.
-        yield f"{', '.join(triggers_by_fault.values())} ({_OPTION}{','.join(triggers_by_fault)})"
-    for remedy, triggers in triggers_by_remedy.items():
-        yield f"{', '.join(triggers)} ({remedy})"
-    yield from (f"{trigger} ({remedy})" for trigger, remedy in _list_other_triggers(results, baseline))
+        # A trial of a single case would otherwise have an entry for each other fault.
+        text = f"{', '.join(triggers_by_fault.values())} ({_OPTION}{','.join(triggers_by_fault)})"
+        yield Omission.show(text) if has_defaults else Omission(text)
+    for (remedy, is_shown), triggers in triggers_by_remedy.items():
+        text = f"{', '.join(triggers)} ({remedy})"
+        yield Omission.show(text) if is_shown and has_defaults else Omission(text)
+    yield from (Omission(f"{trigger} ({remedy})") for trigger, remedy in _list_other_triggers(results, baseline))
 
 
-def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str]]:
+def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str, bool]]:
+    """Yield each trigger with its remedy, and whether the text report has it."""
     settled = {_find_trigger(injection) for result in results if result.is_counted for injection in result.case}
     obstacles = {_find_trigger(result.case[0]): result.delivery.obstacle for result in results if result.delivery}
     for fault_class in FAULTS:
         trigger = fault_class.trigger
-        if trigger is not None and trigger not in settled:
-            settled.add(trigger)
-            if remedy := obstacles.get(trigger) or fault_class.describe_untried(baseline):
-                yield trigger, remedy
+        if trigger is None or trigger in settled:
+            continue
+        settled.add(trigger)
+        if obstacle := obstacles.get(trigger):
+            # The warning of that case has the obstacle.
+            yield trigger, obstacle, False
+        elif remedy := fault_class.describe_untried(baseline):
+            # A remedy that names no option says why the trigger cannot apply.
+            yield trigger, remedy, fault_class.concerns(baseline) and "--" in remedy
 
 
 def _find_trigger(injection: Injection) -> str | None:

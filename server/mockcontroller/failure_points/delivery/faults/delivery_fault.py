@@ -12,6 +12,7 @@ from mockcontroller.failure_points.cases.broker_apis import DELIVERY_APIS
 from mockcontroller.failure_points.cases.fault_specs import select_point
 from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, HTTP_API, BaselineRequest, Injection, Point
 from mockcontroller.failure_points.delivery.model.arrival import Arrival
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.options.fault_values import parse_seconds
 
 if TYPE_CHECKING:
@@ -254,16 +255,12 @@ class DeliveryFault(Injection):
     exit_remark: ClassVar[str | None] = None
     """The warning for an application that exits with an error in its case, and is restarted."""
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        """Return the usual cause of missing records and its remedy, or leave that to the general causes."""
-        return None
-
     def explain_stall(self) -> str | None:
-        """Return the same for a service that makes no progress."""
+        """Return the usual cause and remedy if a service makes no progress. A loss has its cause from its history."""
         return None
 
     def explain_unstored(self, ledger: Ledger) -> str | None:
-        """Return the same for records that are missing although they were acknowledged."""
+        """Return the usual cause and remedy if records are missing although they were acknowledged."""
         return None
 
     # Its text under "not tried"
@@ -280,16 +277,21 @@ class DeliveryFault(Injection):
         return "--service" if cls.needs_service and not baseline.settings.service else f"--faults {cls.name}"
 
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+    def concerns(cls, baseline: Baseline) -> bool:
+        """Return whether its trigger is known to apply to this application, so that the text report names it."""
+        return baseline.settings.service or not cls.needs_service
+
+    @classmethod
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         """Yield what the default cases have left out."""
         if cls.is_named_if_omitted and not coverage.faults:
-            yield cls.name
+            yield Omission(cls.name, f"the fault {cls.name} (--faults {cls.name})")
 
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterable[str]:
-        """Return what its cases cannot show, also if ``--faults`` has named them."""
+        """Return what its cases cannot show for any application. The text report leaves that to the reference."""
         return ()
 
-    def describe_unseen(self, ledger: Ledger) -> str | None:
-        """Return what a run of its case has left open, although the case has passed."""
+    def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
+        """Return what a run of its case has left open for this application, although the case has passed."""
         return None

@@ -12,10 +12,11 @@ from mockcontroller.failure_points.delivery.faults.cluster_change import Cluster
 from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage, Place, Rank
 from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest
 from mockcontroller.failure_points.delivery.kafka.coordinators import remove_members
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    pass
 
 
 class Rebalance(ClusterChange):
@@ -49,12 +50,7 @@ class Rebalance(ClusterChange):
         if not await remove_members(run.client, list_application_requests(run.mock)):
             run.state.add_obstacle("the application is in no group at that request")
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        if ledger.may_have_committed_early or ledger.has_aborted:
-            return None
-        return "it discards records when it loses its partitions, but keeps their offsets; resume at the committed ones"
-
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         if coverage.baseline.reads_input:
             yield from super().list_omissions(coverage)

@@ -12,6 +12,7 @@ from kafkaupgrade.text.wording import format_list
 from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage, Place, Rank
 from mockcontroller.failure_points.delivery.faults.mock_triggers import WatchedRequest, add_to_mock
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic, list_side_topics
@@ -52,14 +53,6 @@ class RejectedWrite(DeliveryFault):
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
         return add_to_mock(run, Fault({**self.words, "error": "TOPIC_AUTHORIZATION_FAILED"}))
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        if ledger.has_aborted:
-            return None
-        return (
-            "it goes on after a send has failed for good, or commits the offset in any case; exit with an error and "
-            "without that commit, or write the record to another topic"
-        )
-
 
 class RejectedBatch(RejectedWrite):
     """One batch fails its validation, and the broker stores the rest of the request.
@@ -99,10 +92,10 @@ class RejectedBatch(RejectedWrite):
         return ((_FURTHER_TOPIC_ORDER if index else _FIRST_TOPIC_ORDER, name) for index, name in enumerate(names))
 
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         selected = set(map(str, coverage.faults))
         if omitted := [name for name in cls.list_required_cases(coverage.baseline) if name not in selected]:
-            yield format_list(omitted, _MAX_NAMED_OMISSIONS)
+            yield Omission.offer(format_list(omitted, _MAX_NAMED_OMISSIONS), f"--faults {cls.name}")
 
     @property
     def topic(self) -> str | None:

@@ -13,7 +13,7 @@ from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
+    pass
 
 
 class Sigterm(DeliveryFault):
@@ -63,11 +63,3 @@ class Sigterm(DeliveryFault):
                 for holder in (held, retries):
                     holder.parameters = {**holder.parameters, "drop": None}
             held.release()
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        if not ledger.has_output_topic:
-            return None
-        return (
-            "offsets are committed while a write is pending, at shutdown or by auto-commit; commit only what is "
-            "acknowledged, also when a flush times out"
-        )

@@ -36,6 +36,10 @@ class FaultLog(NamedTuple):
     """Whether the last process was a restart that no fault has reached."""
     has_failed_call: bool = False
     """Whether a fault has interrupted a call to a dependency."""
+    call_failure_time: float | None = None
+    """When a call first got an error from a fault, in seconds since 1970."""
+    call_hold_time: float | None = None
+    """When a fault began to hold a call."""
     may_back_off: bool = False
     """Whether the application had not given up by the end of a long outage, so that its next retry may be far off."""
     has_reached_lines: bool = False

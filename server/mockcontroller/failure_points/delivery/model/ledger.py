@@ -109,6 +109,20 @@ class Write(NamedTuple):
     producer: tuple[int, int] | None = None
     """The id and the epoch of an idempotent producer."""
     sequence: int = 0
+    time: float = 0.0
+    """When the request arrived, in seconds since 1970."""
+    end_time: float = 0.0
+    """When the request got its response or lost its connection, or 0 if neither has happened."""
+
+
+class Fetch(NamedTuple):
+    """The ``offsets`` of one partition that a response has delivered. The other fields are as in `Write`."""
+
+    topic: str
+    partition: int
+    offsets: range
+    attempt: int | None
+    time: float
 
 
 class Commit(NamedTuple):
@@ -118,6 +132,10 @@ class Commit(NamedTuple):
     topic: str
     partition: int
     offsets: Sequence[int]
+    group: str | None = None
+    """The group of an offset, which covers all earlier records. A share group acknowledges single records instead."""
+    attempt: int | None = None
+    time: float = 0.0
 
 
 class TopicLog(NamedTuple):
@@ -149,6 +167,8 @@ class ServiceStop(NamedTuple):
     reason: StopReason
     unfinished: str = ""
     """What a stalled service has not finished, as a clause."""
+    remedy: str = ""
+    """What usually helps in that case."""
     may_go_on: bool = False
     """Whether a stalled service has fetched all input and still polls, so that it may go on with further input."""
     was_killed: bool = False
@@ -227,6 +247,8 @@ class Ledger:
     """If the application ran once more without faults, the ledger until then."""
     commits: Sequence[Commit] = ()
     """The commits that took effect, in their order."""
+    fetches: Sequence[Fetch] = ()
+    """The deliveries of records, in their order."""
     deliveries: Collection[Point] = ()
     """The fetches that have returned records."""
     interventions: Sequence[Intervention] = ()
@@ -363,9 +385,15 @@ class Ledger:
 
     def find_commit(self, record: Input) -> Point | None:
         """Return the first request that has committed an input record."""
-        for point, topic, partition, offsets in self.commits:
-            if (topic, partition) == (record.topic, record.entry.partition) and record.entry.offset in offsets:
-                return point
+        commit = self.find_commit_request(record)
+        return None if commit is None else commit.point
+
+    def find_commit_request(self, record: Input) -> Commit | None:
+        """Return the first commit that has covered a record."""
+        for commit in self.commits:
+            is_in_partition = (commit.topic, commit.partition) == (record.topic, record.entry.partition)
+            if is_in_partition and record.entry.offset in commit.offsets:
+                return commit
         return None
 
     @property
@@ -379,12 +407,6 @@ class Ledger:
         """Whether the application has aborted a transaction."""
         endings = [request.body for request in self.requests if request.api == "EndTxn"]
         return any(not getattr(ending, "committed", True) for ending in endings)
-
-    @property
-    def may_have_committed_early(self) -> bool:
-        """Whether the application was restarted, and no transaction ties its offsets to all of its output."""
-        has_other_output = self.outputs.is_external or not self.has_output_topic
-        return len(self.attempts) > 1 and (has_other_output or "OffsetCommit" in self.apis)
 
     @property
     def has_failed_write(self) -> bool:

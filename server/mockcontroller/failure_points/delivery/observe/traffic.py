@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
+from time import time as read_wall_clock
 from typing import TYPE_CHECKING, Any
 
 import trio
@@ -23,6 +24,7 @@ from mockcontroller.failure_points.delivery.model.ledger import (
     LATEST_TIMESTAMP,
     NO_OFFSET,
     Commit,
+    Fetch,
     Partition,
     WriteState,
 )
@@ -60,6 +62,8 @@ class SentBatch:
     base_offset: int = NO_OFFSET
     state: WriteState = WriteState.UNACKNOWLEDGED
     error_code: int = 0
+    time: float = field(default_factory=read_wall_clock)
+    end_time: float = 0.0
 
     def list_records(self) -> list[Record]:
         """Return the records, or none if they cannot be decoded. The ledger reports such a topic as not checked."""
@@ -76,8 +80,9 @@ class Traffic:
         self.sent: list[SentBatch] = []
         self.fetched: dict[Partition, set[range]] = defaultdict(set)
         """The offsets of each batch that the application got."""
+        self.fetches: list[Fetch] = []
         self.deliveries: set[Point] = set()
-        """The requests that have returned those."""
+        """The requests that have returned records."""
         self.share_acknowledged: dict[Partition, set[int]] = defaultdict(set)
         """The offsets that a share consumer has accepted or rejected."""
         self.written_counts: Counter[str] = Counter()
@@ -134,16 +139,21 @@ class Traffic:
         point = Point(context.api_name, self._request_counts[context.api_name])
         second = self._find_second_sender(context)
         attempt = self._attempt if second is None else None
+        earlier_batch_count = len(self.sent)
         record_response = self._record_request(context.api_name, context.request.body, attempt)
+        batches = self.sent[earlier_batch_count:]
+        build_commit = partial(Commit, point, attempt=attempt, time=read_wall_clock())
         self._record_positions(context.api_name, context.request.body, context.client.peer)
         activity = self.activity
         activity.begin_request(context.api_name)
 
         def on_response(reply: Reply | None) -> None:
             activity.end_request(context.api_name)
+            for batch in batches:
+                batch.end_time = read_wall_clock()
             if reply is None:
                 return
-            self._record_broker_state(point, context.request.body, reply.body)
+            self._record_broker_state(point.api, build_commit, context.request.body, reply.body)
             is_dropped = isinstance(reply, FaultyResponse) and bool(reply.reason)
             is_running = attempt == self._running_attempt if second is None else second.is_running
             if is_running and not is_dropped:
@@ -176,11 +186,11 @@ class Traffic:
                 # The next transaction may have the same epoch, even if this response is lost.
                 self._transactions.pop((request.producer_id, request.producer_epoch), None)
             case "Fetch":
-                return partial(self._record_fetch, self._list_fetch_offsets(request))
+                return partial(self._record_fetch, attempt, self._list_fetch_offsets(request))
             case "OffsetCommit":
                 return partial(self._record_commit, request)
             case "ShareFetch":
-                return self._record_share_fetch
+                return partial(self._record_share_fetch, attempt)
         return lambda _: None
 
     def _record_positions(self, api: str, request: Any, peer: str) -> None:
@@ -255,16 +265,17 @@ class Traffic:
             for batch in self._transactions.pop(producer, ()):
                 batch.state = WriteState.ACKNOWLEDGED
 
-    def _record_fetch(self, fetch_offsets: dict[Partition, int], response: Any) -> None:
+    def _record_fetch(self, attempt: int | None, fetch_offsets: dict[Partition, int], response: Any) -> None:
         for partition, result in self._iter_partitions(response.responses):
             headers = [header for header in _iter_headers(result.records or b"") if not header.is_control]
             self.fetched[partition].update(range(header.base_offset, header.last_offset + 1) for header in headers)
             if headers:
                 # The first batch may begin before the requested offset.
                 start = max(headers[0].base_offset, fetch_offsets.get(partition, 0))
-                self._record_delivery(partition, range(start, headers[-1].last_offset + 1))
+                self._record_delivery(partition, range(start, headers[-1].last_offset + 1), attempt)
 
-    def _record_delivery(self, partition: Partition, offsets: range) -> None:
+    def _record_delivery(self, partition: Partition, offsets: range, attempt: int | None) -> None:
+        self.fetches.append(Fetch(*partition, offsets, attempt, read_wall_clock()))
         topic, _ = partition
         self.activity.reads[topic] += 1
         self.positions.record_delivery(partition, offsets)
@@ -278,29 +289,33 @@ class Traffic:
             if partition in results and not results[partition].error_code:
                 yield partition, commit.committed_offset
 
-    def _record_broker_state(self, point: Point, request: Any, response: Any) -> None:
+    def _record_broker_state(self, api: str, build_commit: Callable[..., Commit], request: Any, response: Any) -> None:
         """Record commits and locks, which hold at the broker even if the application gets no response."""
-        match point.api:
+        match api:
             case "OffsetCommit" | "TxnOffsetCommit":
-                producer = (request.producer_id, request.producer_epoch) if point.api == "TxnOffsetCommit" else None
+                producer = (request.producer_id, request.producer_epoch) if api == "TxnOffsetCommit" else None
                 for partition, offset in self._iter_accepted_offsets(request, response):
-                    self.commits.add(Commit(point, *partition, range(offset)), producer)
+                    self.commits.add(build_commit(*partition, range(offset), request.group_id), producer)
             case "EndTxn" if not response.error_code:
                 producer = (request.producer_id, request.producer_epoch)
                 self.commits.end_transaction(producer, is_committed=request.committed)
             case "ShareFetch":
                 self.share_lock_s = max(self.share_lock_s, response.acquisition_lock_timeout_ms / 1000)
-                self._record_share_acknowledgements(point, request, response, error_field="acknowledge_error_code")
+                self._record_share_acknowledgements(
+                    build_commit, request, response, error_field="acknowledge_error_code"
+                )
             case "ShareAcknowledge":
-                self._record_share_acknowledgements(point, request, response, error_field="error_code")
+                self._record_share_acknowledgements(build_commit, request, response, error_field="error_code")
 
-    def _record_share_fetch(self, response: Any) -> None:
+    def _record_share_fetch(self, attempt: int | None, response: Any) -> None:
         for partition, result in self._iter_partitions(response.responses):
             for offsets in map(_list_share_offsets, result.acquired_records):
                 self.fetched[partition].add(offsets)
-                self._record_delivery(partition, offsets)
+                self._record_delivery(partition, offsets, attempt)
 
-    def _record_share_acknowledgements(self, point: Point, request: Any, response: Any, error_field: str) -> None:
+    def _record_share_acknowledgements(
+        self, build_commit: Callable[..., Commit], request: Any, response: Any, error_field: str
+    ) -> None:
         results = dict(self._iter_partitions(response.responses))
         for partition, requested in self._iter_partitions(request.topics):
             result = results.get(partition)
@@ -308,7 +323,7 @@ class Traffic:
                 for batch in requested.acknowledgement_batches:
                     offsets = _list_finished_offsets(batch)
                     self.share_acknowledged[partition].update(offsets)
-                    self.commits.add(Commit(point, *partition, offsets))
+                    self.commits.add(build_commit(*partition, offsets))
                     self.activity.reads[partition[0]] += 1
 
     def _iter_partitions(self, topics: Any) -> Iterator[tuple[Partition, Any]]:

@@ -88,6 +88,7 @@ class LedgerBuilder:
             missing_topics=set(map(rename, self._iter_missing_topics(requests))),
             before_rerun=before_rerun,
             commits=[commit._replace(topic=rename(commit.topic)) for commit in self._traffic.commits.effective],
+            fetches=[fetch._replace(topic=rename(fetch.topic)) for fetch in self._traffic.fetches],
             deliveries=set(self._traffic.deliveries),
             interventions=self._run.state.interventions,
             has_setup=self._run.application.setup is not None,
@@ -181,7 +182,17 @@ class LedgerBuilder:
             self._unreadable[sent.topic] = str(error)
         topic = self._reader.restore_placeholders(sent.topic)
         return Write(
-            topic, sent.topic_id, entries, sent.state, sent.nth, sent.attempt, sent.error_code, producer, sequence
+            topic,
+            sent.topic_id,
+            entries,
+            sent.state,
+            sent.nth,
+            sent.attempt,
+            sent.error_code,
+            producer,
+            sequence,
+            sent.time,
+            sent.end_time,
         )
 
     def _collect_fetched(self) -> dict[str, set[Position]]:

@@ -242,9 +242,13 @@ class RunState:
         """Note that a commit has ended the hold before a crash, or a long outage."""
         self._reported = self._reported._replace(has_shortened_hold=True)
 
-    def record_failed_call(self, text: str) -> None:
-        """Note that a fault has interrupted a call to a dependency, with a line for the timeline."""
-        self._reported = self._reported._replace(has_failed_call=True)
+    def record_failed_call(self, text: str, *, is_held: bool = False) -> None:
+        """Note that a fault has held or failed a call to a dependency, with a line for the timeline."""
+        log = self._reported._replace(has_failed_call=True)
+        if is_held:
+            self._reported = log._replace(call_hold_time=log.call_hold_time or time.time())
+        else:
+            self._reported = log._replace(call_failure_time=log.call_failure_time or time.time())
         self.record_intervention(text, is_fault=True)
 
     def record_backoff(self) -> None:

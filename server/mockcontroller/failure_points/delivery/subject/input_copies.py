@@ -38,6 +38,11 @@ _Part = tuple[PartPath, str]
 class CopyError(Exception):
     """The input cannot be copied. The message is a clause that says why."""
 
+    def __init__(self, message: str, *, is_about_count: bool = True) -> None:
+        super().__init__(message)
+        self.is_about_count = is_about_count
+        """Whether fewer copies may be possible."""
+
 
 class _Span(NamedTuple):
     """An occurrence of an id. ``field`` is an index of `_list_fields`."""
@@ -101,7 +106,7 @@ class _Copier:
         ]
         # An id may be escaped in its record, and so not be found there as it is.
         if not all(ids.isdisjoint(_collect_ids(records, path)) for path, ids in self._input_ids.items()):
-            raise CopyError("the ids of its input cannot be replaced with unused ones")
+            raise CopyError("the ids of --input cannot be replaced with unused ones", is_about_count=False)
         return list(map(Copy, records, self._originals))
 
     def take_ids(self, *, only_fixed: bool = False) -> dict[bytes, bytes]:

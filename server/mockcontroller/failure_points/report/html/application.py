@@ -36,11 +36,21 @@ def render_application_report(report: Report, commands: Mapping[str, str]) -> st
         "Risks": "".join(map(_render_risk, report.risks)),
         "Cases": f'<ul id="cases">{"".join(items)}</ul>' if items else "",
         "Warnings": _render_list(report.notes),
-        "Coverage": _render_list(report.coverage_lines),
+        "Coverage": _render_coverage(report),
     }
     qualification = strip_control_codes(" ".join(qualify_verdict(report)))
     body = "\n".join(f"<h2>{title}</h2>{content}" for title, content in sections.items() if content)
     return f"<p>{escape(qualification)}</p>{body}<p>{escape(report.format_totals())}</p>"
+
+
+def _render_coverage(report: Report) -> str:
+    """Return what the text report has, and the whole list of what was not tried in a closed section."""
+    coverage = report.coverage
+    if coverage is None:
+        return ""
+    omissions = [] if report.wrong else [f"not tried: {line}" for line in coverage.omissions]
+    folded = f'<details class="more"><summary>All that was not tried</summary>{_render_list(coverage.not_tried)}'
+    return f"{_render_list([*coverage.describe_extent(), *omissions])}{folded}</details>"
 
 
 def _render_summary(result: Result, report: Report) -> str:

@@ -26,7 +26,7 @@ def build_report(*case_names, error=None):
 def test_text_has_the_examples_the_requests_the_cause_and_the_command():
     text = str(build_report("drop=before@Produce#1"))
 
-    for part in (f"1 lost: {MARKUP}", "<- drop=before", "usual cause: a send", "repeat drop=before@", "a warning"):
+    for part in (f"1 lost: {MARKUP}", "<- drop=before", "usual cause: ", "repeat drop=before@", "a warning"):
         assert part in text
 
 
@@ -44,7 +44,7 @@ def test_output_of_a_wrong_case_has_a_label():
     report = build_report("drop=before@Produce#1")
     results = [result._replace(output="first\nsecond") for result in report.results]
 
-    assert f"  1 lost: {MARKUP}\n  its last output:\n    first\n    second\n" in str(report._replace(results=results))
+    assert f"  its last output:\n    first\n    second\n  1 lost: {MARKUP}\n" in str(report._replace(results=results))
 
 
 def test_page_shows_records_as_text_and_only_the_outcomes_that_can_occur(tmp_path):
@@ -103,7 +103,7 @@ def test_password_in_a_warning_is_hidden():
 
 def test_each_report_says_what_it_covers(tmp_path):
     coverage = Coverage(20, 19, 4, 2, ["{output_topic}"], other_topics=[MARKUP], not_tried=["move", "rebalance"])
-    report = build_report("drop=before@Produce#1")._replace(coverage=coverage)
+    report = build_report()._replace(coverage=coverage._replace(omissions=["move (--faults move)"]))
 
     write_page(report, tmp_path / "page.html", "relay", report.commands)
     write_junit(report, tmp_path / "junit.xml", "relay")
@@ -113,7 +113,7 @@ def test_each_report_says_what_it_covers(tmp_path):
         f"not judged: topic {MARKUP}",
         "not tried: move; rebalance",
     ]
-    assert str(report).splitlines()[-4:-1] == lines
+    assert str(report).splitlines()[-4:-1] == [*lines[:2], "not tried: move (--faults move)"]
     assert ElementTree.parse(tmp_path / "junit.xml").find("system-out").text.splitlines()[1:] == lines
     assert "not judged: topic &lt;script&gt;" in (tmp_path / "page.html").read_text("utf-8")
     assert report.as_json()["coverage"]["other_topics"] == [MARKUP]

@@ -11,6 +11,7 @@ from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
+from mockcontroller.failure_points.modes import build_settings
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.redaction import Redactor
@@ -123,3 +124,30 @@ def test_reference_explains_each_risk(code):
 def test_risk_names_the_only_topic_that_lacks_an_input():
     (risk,) = build_report(write_topics(alerts="a", invoices="abc")).risks
     assert risk.message.startswith("without any fault, in topic alerts, an output is missing for 2 inputs")
+
+
+@pytest.mark.parametrize(
+    ("fail_on", "accept_risk", "codes"),
+    [
+        (["latest,bad-record"], None, {"latest", "bad-record"}),
+        (["all"], ["latest, bad-record", "no-output"], set(RiskCode) - {"latest", "bad-record", "no-output"}),
+        (["latest", "no-output"], ["latest"], {"no-output"}),
+    ],
+)
+def test_accepted_risk_does_not_fail_the_trial(fail_on, accept_risk, codes):
+    settings = build_settings({"fail_on": fail_on, "accept_risk": accept_risk}, {"real_brokers": 1})
+
+    assert set(filter(settings.fails_on, RiskCode)) == codes
+
+
+@pytest.mark.parametrize(
+    ("values", "message"),
+    [
+        ({"fail_on": ["latest,late"]}, "--fail-on late: expected one of"),
+        ({"fail_on": ["all"], "accept_risk": ["all"]}, "--accept-risk all: expected one of"),
+        ({"accept_risk": ["latest"]}, "--accept-risk requires --fail-on"),
+    ],
+)
+def test_invalid_risk_is_rejected(values, message):
+    with pytest.raises(OptionError, match=message):
+        build_settings(values, {"real_brokers": 1})

@@ -8,7 +8,6 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.command.every_fault_parser import build_parser
 from mockcontroller.failure_points.cases.pairs import sample_pairs
 from mockcontroller.failure_points.cases.points import BaselineRequest, Point, format_case
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
 from mockcontroller.failure_points.delivery.faults.cluster_change import ClusterChange
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
@@ -36,9 +35,6 @@ class Blackout(DeliveryFault):
     @classmethod
     def list_own_points(cls, baseline):
         return [BaselineRequest(Point("Call", nth), refusal=None) for nth in (1, 5)]
-
-    def explain_loss(self, ledger):
-        return "it ignores a failed call"
 
 
 class Rare(DeliveryFault):
@@ -97,11 +93,6 @@ class TestNewFault:
     def test_admin_client_cannot_have_it(self):
         with pytest.raises(OptionError, match="requires --real-brokers"):
             check_admin_faults("blackout")
-
-    def test_loss_has_its_cause(self):
-        result, _ = report_run(build_case("blackout@Call#1"), build_run("ab"), build_baseline(COMPLETE))
-
-        assert result.delivery.cause == "it ignores a failed call"
 
     def test_report_names_it_unless_it_was_tried(self):
         baseline = build_baseline(COMPLETE)

@@ -51,11 +51,15 @@ def list_names(**options):
     return list(map(format_case, select_service_cases(build_service(**options), PLAN, 2).cases))
 
 
-def describe_untried(**options):
+def measure_coverage(**options):
     baseline = build_service(**options)
     selection = select_service_cases(baseline, PLAN, 2)
     results = [report_run(case, baseline.first.ledger, baseline).result for case in selection.cases]
-    return "; ".join(Summary(baseline).build_report(results, selection).coverage.not_tried)
+    return Summary(baseline).build_report(results, selection).coverage
+
+
+def describe_untried(**options):
+    return "; ".join(measure_coverage(**options).not_tried)
 
 
 @pytest.mark.parametrize("topics", ["", "uvwxyz"])
@@ -127,6 +131,15 @@ def test_trigger_is_listed_with_its_option_unless_it_was_provoked(name):
 )
 def test_trigger_without_a_default_case_is_listed(text):
     assert text in describe_untried()
+
+
+@pytest.mark.parametrize("options", [{}, {"topics": "uvwxyz"}, {"is_fed": False}, {"faults": "rebalance"}])
+def test_text_has_only_the_omissions_of_this_service_each_with_an_option(options):
+    omissions = measure_coverage(**options).omissions
+
+    assert 0 < len(omissions) <= 5
+    assert [line for line in omissions if "--" not in line] == []
+    assert [word for word in ("--pairs", "too large", "outside Kafka", "--dependency") if word in str(omissions)] == []
 
 
 def test_no_pair_has_a_situation():

@@ -41,7 +41,7 @@ def test_loss_names_its_input_and_the_first_commit_that_has_passed_it():
 
     assert result.difference == [
         "1 lost: b",
-        "lost input: {input_topic}-0 offset 1, key null, passed by OffsetCommit#2",
+        "lost input: {input_topic}-0 offset 1, key null, committed by OffsetCommit#2",
     ]
     assert result.delivery.timeline[0] == "OffsetCommit#2 at broker 1: ok"
     assert result.as_json()["delivery"]["lost_inputs"] == [

@@ -152,17 +152,22 @@ def test_rejected_write_does_not_excuse_the_loss_of_an_acknowledged_record():
 @pytest.mark.parametrize(
     ("records", "attempts", "cause"),
     [
-        ("a", [CRASHED, RELAY], "offsets are committed before the output"),
+        ("a", [CRASHED, RELAY], "their history is not known"),
         ("axy", [CRASHED, RELAY], "state that a restart loses"),
-        ("a", [PRODUCER], "neither retried nor checked"),
         ("a", [build_attempt(build_request("Produce", acks=0))], "acks=0"),
-        ("a", [build_attempt("Produce", build_request("EndTxn", committed=False))], "aborted transaction"),
+        ("a", [build_attempt("Produce", build_request("EndTxn", committed=False))], "transaction was aborted"),
         ("abcc", [RELAY], "enable idempotence"),
         ("abcc", [CRASHED, RELAY], "use a transaction"),
     ],
 )
 def test_usual_cause_follows_from_the_requests(records, attempts, cause):
     assert cause in judge(build_run(records, *attempts), exactly_once=True).delivery.cause
+
+
+def test_failed_write_without_an_input_is_named_as_the_cause():
+    run = build_run("a", PRODUCER, writes=[build_write("bc", WriteState.UNACKNOWLEDGED)])
+
+    assert "not sent again" in judge(run).delivery.cause
 
 
 def test_timeline_has_the_requests_around_the_fault_and_each_exit():

@@ -10,7 +10,6 @@ from mockcontroller.failure_points.delivery.faults.delivery_fault import Deliver
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.calls import CallProfile
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -42,6 +41,10 @@ class CallFault(DeliveryFault):
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
         return [f"{cls.name}@{request.point}" for request in cls.list_own_points(baseline)]
 
+    @classmethod
+    def concerns(cls, baseline: Baseline) -> bool:
+        return bool(baseline.call_profiles)
+
     @property
     def reaches_application(self) -> bool:
         return True
@@ -53,10 +56,4 @@ class CallFault(DeliveryFault):
     def announce(self, run: RunContext, action: str) -> None:
         """Note that it has triggered. The address of the dependency completes ``action``."""
         address = run.endpoints[self.point.api].port.dependency.listen
-        run.state.record_failed_call(f"{action} {address}  <- {self.fault}")
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "it goes on after a call has failed, or commits the offset in any case; retry the call, exit with an error "
-            "and without that commit, or write the record to another topic"
-        )
+        run.state.record_failed_call(f"{action} {address}  <- {self.fault}", is_held=not self.is_fatal_error)

@@ -12,12 +12,12 @@ from mockcontroller.failure_points.cases.points import BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.calls.interruptions import Interruption
 from mockcontroller.failure_points.delivery.faults.calls.stored_output import CommitWatch
 from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S, crash_after_hold
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
     from mockcontroller.failure_points.delivery.model.calls import CallProfile
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
     from mockcontroller.failure_points.delivery.run.dependencies.endpoint import CallTrigger
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
@@ -67,12 +67,6 @@ class CrashInCall(_CrashAfterHold):
     def select_calls(cls, profile: CallProfile) -> Iterable[int]:
         return profile.later_record[0], profile.later_record[-1]
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "offsets are committed while a call is pending, by auto-commit or an early commit; store or commit an "
-            "offset only after the calls for its record have succeeded"
-        )
-
 
 class SlowCall(_CrashAfterHold):
     """One call is held while the others pass, and then the application is killed.
@@ -108,17 +102,11 @@ class SlowCall(_CrashAfterHold):
         return "only a call to --dependency or --output-http can be held alone" if baseline.reads_input else None
 
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         apis = dict.fromkeys(request.point.api for request in cls.list_own_points(coverage.baseline))
         tried_apis = {fault.point.api for fault in coverage.faults}
         if names := [f"{cls.name}@{api}" for api in apis if api not in tried_apis]:
-            yield ", ".join(names)
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "a commit passes a record whose call is still pending, as when a later record finishes first; commit each "
-            "partition only up to its first unfinished record"
-        )
+            yield Omission.offer(", ".join(names), f"--faults {cls.name}")
 
 
 def _choose_later_call(profile: CallProfile) -> int:

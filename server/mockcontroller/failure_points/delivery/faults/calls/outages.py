@@ -11,6 +11,7 @@ from mockcontroller.failure_points.cases.points import BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.calls.call_fault import MAX_CALLS_OF_RECORD
 from mockcontroller.failure_points.delivery.faults.calls.interruptions import Interruption
 from mockcontroller.failure_points.delivery.faults.calls.stored_output import CommitWatch
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.run.run_context import Hold, RunContext
 from mockcontroller.failure_points.delivery.verdict.value_search import ValueSearch
 
@@ -56,12 +57,13 @@ class Outage(_Outage):
             await process.ended.wait()
 
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         if coverage.faults:
-            yield "an outage at the calls of other records, or at one that looks like a pool's health check"
+            yield Omission("an outage at the calls of other records, or at one that looks like a pool's health check")
         for api, profile in coverage.baseline.call_profiles.items():
             if len(profile.later_record) > MAX_CALLS_OF_RECORD:
-                yield f"some of a record's {len(profile.later_record)} calls ({cls.name}@{api}#N)"
+                text = f"some of a record's {len(profile.later_record)} calls"
+                yield Omission.show(f"{text} (--faults {cls.name}@{api}#N)")
 
 
 class LongOutage(_Outage):
@@ -107,13 +109,7 @@ class LongOutage(_Outage):
         if limit.cancelled_caught:
             run.state.record_backoff()
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "it gives up a record after its last retry, and commits the offset; retry for ever, exit with an error and "
-            "without that commit, or write the whole record to another topic"
-        )
-
-    def describe_unseen(self, ledger: Ledger) -> str | None:
+    def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
         # An application that has stalled was no longer retrying, and a warning says so.
         if not ledger.faults.may_back_off or ledger.has_stalled:
             return None

@@ -13,13 +13,13 @@ from kafkaupgrade.text.wording import format_list
 from mockcontroller.failure_points.cases.points import HTTP_API
 from mockcontroller.failure_points.delivery.faults.calls.call_fault import CallFault
 from mockcontroller.failure_points.delivery.faults.calls.stored_output import StoredOutput
+from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.run.dependencies.endpoint import CallTrigger
 from mockcontroller.failure_points.delivery.run.dependencies.http_api import UnavailableError
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
     from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -68,9 +68,10 @@ class Unavailable(CallFault):
         return [*super().list_required_cases(baseline), *route_cases]
 
     @classmethod
-    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[str]:
+    def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         if routes := _list_routes(coverage.baseline)[_MAX_ROUTES:]:
-            yield f"{cls.name} at {format_list(routes, _MAX_ROUTES)}"
+            option = f"--faults '{cls.name} route={routes[0]}@{HTTP_API}#1'"
+            yield Omission.offer(f"{cls.name} at {format_list(routes, _MAX_ROUTES)}", option)
 
     @property
     def route(self) -> str | None:
@@ -85,9 +86,6 @@ class Unavailable(CallFault):
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
         return _Rejection(run, self, self.route)
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return "it does not check the status of a response, or goes on after an error; retry, or exit before the commit"
 
 
 def _list_routes(baseline: Baseline) -> list[str]:

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Self
 import trio
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import INPUT_API, BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
@@ -126,19 +125,14 @@ class Backlog(_Copies):
 
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
-        if not coverage.faults:
-            return
-        yield "in a backlog, anything but the arrival of each id"
-        sources = coverage.baseline.list_untraced_outputs()
-        names = ["the lines" if source == LINES else source for source in sources]
-        if names:
-            yield f"in a backlog, the {format_names('output', names)}, in which no id can be traced"
+        if coverage.faults:
+            yield "in a backlog, anything but the arrival of each id"
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "it drops records when more arrive than it can hold, as from a full queue or the rest of a poll, and "
-            "commits past them; wait or pause while the queue is full, and commit only what is stored"
-        )
+    def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
+        names = ["the lines" if source == LINES else source for source in baseline.list_untraced_outputs()]
+        if not names or not ledger.originals:
+            return None
+        return f"a backlog in {', '.join(names)}, which no id of --input certainly reaches"
 
     def explain_stall(self) -> str | None:
         return (
@@ -227,7 +221,7 @@ def _find_obstacle(baseline: Baseline, count: int) -> str | None:
     try:
         check_inputs(inputs, _list_id_paths(baseline.traced_outputs), count)
     except CopyError as error:
-        return str(error)
+        return f"{error}; --faults 'backlog records=N' makes fewer" if error.is_about_count else str(error)
     return None
 
 

@@ -28,7 +28,6 @@ from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -121,12 +120,6 @@ class Handover(TwoInstances):
                 join.remove()
                 await wait_until(lambda: _has_assignment(run), _REBALANCE_WAIT_S)
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "it commits records that it discards at a revocation, or keeps the state of a partition that it has given "
-            "up; commit only what is stored, and resume at the committed offset after each assignment"
-        )
-
 
 class Takeover(TwoInstances):
     """The second crashes during its work, and the first goes on. That finds a wrong start in a further partition."""
@@ -163,12 +156,6 @@ class Takeover(TwoInstances):
         outputs = coverage.baseline.outputs
         if coverage.faults and coverage.baseline.settings.dependency and LINES not in outputs.sources:
             yield "a takeover during a call to --dependency (--output-command)"
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "the crashed instance had committed unfinished records, or the other does not resume at its offsets; "
-            "commit only what is stored, and resume at the committed offset after each assignment"
-        )
 
 
 async def _go_on_without_second(run: RunContext, nursery: trio.Nursery) -> None:

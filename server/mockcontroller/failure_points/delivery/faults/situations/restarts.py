@@ -20,7 +20,7 @@ from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, PAR
 from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger, Partition
+    from mockcontroller.failure_points.delivery.model.ledger import Partition
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -54,12 +54,6 @@ class Resume(Situation):
         if self.plan.has_expiry and not has_expired:
             raise NotMetError("the cleanup.policy of the input has no retention")
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "a restart does not go on where it has stopped; commit the offset of the next record to read, resume "
-            "exactly there, and keep the group and any state"
-        )
-
 
 class ExpiredOffset(Resume):
     """Retention has also passed its committed offset. That finds a skip to the end, and an endless retry."""
@@ -73,9 +67,6 @@ class ExpiredOffset(Resume):
     @property
     def is_fatal_error(self) -> bool:
         return True
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return "after OFFSET_OUT_OF_RANGE it skips records that are still there; resume at the log start offset"
 
     def explain_stall(self) -> str | None:
         return "it ignores OFFSET_OUT_OF_RANGE; resume at the log start offset, or exit with an error"

@@ -13,7 +13,6 @@ from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
-    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
 
 
@@ -41,9 +40,6 @@ class Gaps(_UnusualInput):
     def explain_stall(self) -> str | None:
         return "it expects consecutive offsets, but transactions and compaction leave gaps; use each record's own"
 
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return self.explain_stall()
-
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
         if coverage.faults:
@@ -63,12 +59,6 @@ class BadRecord(_UnusualInput):
     @property
     def is_fatal_error(self) -> bool:
         return True
-
-    def explain_loss(self, ledger: Ledger) -> str | None:
-        return (
-            "a bad record takes others with it, as when it ends a batch whose offsets are then committed; handle each "
-            "record's error by itself, and commit nothing unprocessed at an exit"
-        )
 
 
 class InParts(Situation):

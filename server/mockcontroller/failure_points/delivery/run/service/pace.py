@@ -217,23 +217,21 @@ class Pace:
             return StopReason.UNCOMMITTED
         return None
 
-    def describe_unfinished(self, status: Status) -> str:
-        """Return a clause on what a stalled service has not finished, with the usual remedy."""
+    def describe_unfinished(self, status: Status) -> tuple[str, str]:
+        """Return a clause on what a stalled service has not finished, and the usual remedy."""
         if status.is_called:
-            return "--input-command neither prints a line nor exits; check its address"
+            return "--input-command neither prints a line nor exits", "check the address in --input-command"
         if unfetched := [topic for topic, backlog in status.backlog.items() if not backlog.is_fetched]:
-            return f"it has not read {format_names('topic', unfetched)} to the end; check --input-topic and --input"
+            return f"it has not read {format_names('topic', unfetched)} to the end", "check --input-topic and --input"
         if uncommitted := self._list_uncommitted(status):
             return (
-                f"its offsets leave records of {format_names('topic', uncommitted)} unread; check --input, raise "
-                "--timeout if it is slow, or set --quiet-time if it does not commit its last records"
+                f"its offsets leave records of {format_names('topic', uncommitted)} unread",
+                "raise --timeout if it is slow, or set --quiet-time if it does not commit its last records",
             )
         if status.has_pending_write:
-            return "a write or a transaction is still open"
-        return (
-            "its output keeps changing; raise --timeout if it is slow, or else select its results with "
-            "--output-topic, --output-command or --compare-pattern"
-        )
+            return "a write or a transaction is still open", ""
+        options = "--output-topic, --output-command or --compare-pattern"
+        return "its output keeps changing", f"raise --timeout if it is slow, or else select its results with {options}"
 
     def describe(self) -> Iterator[str]:
         """Yield a sentence for each way in which the end of a run is less certain than usual."""

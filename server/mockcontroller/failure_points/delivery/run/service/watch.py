@@ -271,7 +271,9 @@ class ServiceWatch:
         pace = self._pace
         if reason is StopReason.STALLED:
             is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
-            return ServiceStop(reason, pace.describe_unfinished(status), may_go_on=status.is_fetched and is_polling)
+            unfinished, remedy = pace.describe_unfinished(status)
+            may_go_on = status.is_fetched and is_polling
+            return ServiceStop(reason, unfinished, remedy, may_go_on=may_go_on, quiet_s=status.idle_s)
         commit_wait_s = 0.0
         if self._is_baseline:
             pace.learn_end(status)

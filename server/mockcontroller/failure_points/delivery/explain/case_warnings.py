@@ -1,0 +1,44 @@
+"""Turns the remarks on all runs into warnings, of which each case has at most one."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
+
+from kafkaupgrade.text.wording import format_list
+from mockcontroller.failure_points.cases.points import Case, format_case
+from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_CASES
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.explain.remarks import Remark
+
+
+class CaseWarnings:
+    """The remarks of one trial. Of several with the same text, a case keeps the first."""
+
+    def __init__(self) -> None:
+        self._usual: dict[str, Remark] = {}
+        self._by_case: dict[str, dict[str, Remark]] = defaultdict(dict)
+
+    def add(self, case: Case, remarks: Sequence[Remark]) -> None:
+        """Add the remarks on a run, which has an empty ``case`` if it had no fault."""
+        for remark in remarks:
+            known = self._by_case[format_case(case)] if case else self._usual
+            known.setdefault(remark.text, remark)
+
+    def describe(self) -> Iterator[str]:
+        """Yield the warnings. A remark that holds without any fault is given once, and for no case."""
+        for remark in self._usual.values():
+            yield f"a run without faults: {_format_remark(remark)}"
+        names_by_texts = defaultdict(list)
+        for name, remarks in self._by_case.items():
+            if texts := tuple(text for text in remarks if text not in self._usual):
+                names_by_texts[texts].append(name)
+        for texts, names in names_by_texts.items():
+            sentences = [_format_remark(self._by_case[names[0]][text]) for text in texts]
+            yield f"{format_list(names, MAX_NAMED_CASES)}: {'; also, '.join(sentences)}"
+
+
+def _format_remark(remark: Remark) -> str:
+    return f"{remark.text}; {remark.detail}" if remark.detail else remark.text

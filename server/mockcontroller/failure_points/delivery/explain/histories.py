@@ -1,0 +1,201 @@
+"""Tells what happened to a lost input, from the order of its fetches, its writes and its commit.
+
+The name of the fault plays no part, since one fault exposes different mistakes in different applications.
+"""
+
+from __future__ import annotations
+
+import enum
+from collections import Counter, defaultdict
+from typing import TYPE_CHECKING, NamedTuple
+
+from mockcontroller.failure_points.delivery.model.ledger import Input, StopReason, WriteState
+from mockcontroller.failure_points.delivery.verdict.comparison import ComparedRun
+from mockcontroller.failure_points.delivery.verdict.fates import Fate
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Attempt, Commit, Entry, Fetch, Write
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.failure_points.delivery.verdict.judge import Verdict
+
+_SAMPLE_SIZE = 50
+"""The lost inputs whose histories are compared. Each takes a search of the run."""
+_MIN_RETRY_S = 2.0
+
+
+class HistoryKind(enum.Enum):
+    """How an input has come to be lost."""
+
+    COMMITTED_BEFORE_WRITE = enum.auto()
+    COMMITTED_AFTER_FAILURE = enum.auto()
+    FETCHED_AGAIN_AND_SKIPPED = enum.auto()
+    NOT_FETCHED_AGAIN = enum.auto()
+    UNKNOWN = enum.auto()
+
+
+class History(NamedTuple):
+    """What the run shows about a lost input, and the advice that follows from that."""
+
+    kind: HistoryKind
+    fact: str
+    advice: str
+
+
+def find_common_history(verdict: Verdict, baseline: Baseline) -> History | None:
+    """Return the history that most of the lost inputs share, or ``None`` if no lost record can be traced."""
+    fates = verdict.findings.fates
+    lost = [record for record in fates.select_missing(Fate.LOST) if len(record.origins) == 1]
+    if not lost or not verdict.account.ledger.fetches:
+        return None
+    tracer = _Tracer(ComparedRun(verdict.account, baseline))
+    histories = [tracer.trace(record.origins[0], record.source) for record in lost[:_SAMPLE_SIZE]]
+    ((kind, _),) = Counter(history.kind for history in histories).most_common(1)
+    return next(history for history in histories if history.kind is kind)
+
+
+class _Tracer:
+    def __init__(self, run: ComparedRun) -> None:
+        self._ledger = run.ledger
+        self._baseline = run.baseline
+        self._indexes = run.traces.likely_indexes
+        self._writes: dict[tuple[str, Input], list[tuple[Write, Entry]]] = defaultdict(list)
+        """By topic and input, each record that was sent for that input."""
+        for write in run.ledger.writes:
+            for entry in write.entries if write.topic in self._indexes else ():
+                for origin in self._indexes[write.topic].find_origins(entry):
+                    self._writes[write.topic, origin].append((write, entry))
+
+    def trace(self, origin: Input, source: str) -> History:
+        """Return the history of an input whose record is missing in an output."""
+        record = self._find_last_stage(origin, source)
+        commit = self._ledger.find_commit_request(record)
+        fetches = [
+            fetch
+            for fetch in self._ledger.fetches
+            if (fetch.topic, fetch.partition) == (record.topic, record.entry.partition)
+            if record.entry.offset in fetch.offsets and (commit is None or fetch.time <= commit.time)
+        ]
+        if not fetches:
+            return self._explain_never_fetched(commit)
+        last_attempt = len(self._ledger.attempts) - 1 if commit is None else commit.attempt
+        writes = [write for write, _ in self._writes[source, origin] if write.state is not WriteState.ACKNOWLEDGED]
+        writes = [write for write in writes if write.time >= fetches[-1].time]
+        if fetches[-1].attempt != last_attempt:
+            return self._explain_not_fetched_again(fetches[-1], has_failed_write=bool(writes))
+        if commit is not None and (history := self._explain_commit(commit, source, writes)):
+            return history
+        if len(fetches) > 1:
+            return History(
+                HistoryKind.FETCHED_AGAIN_AND_SKIPPED,
+                f"the input was fetched again, and then {'committed without an' if commit else 'had no'} output",
+                "if the application takes it for done, as by a marker or a row from its first try, store that together "
+                "with the output or after it",
+            )
+        has_visible_writes = source in self._ledger.logs and self._indexes[source].has_link
+        fact = "the input was fetched" + ("" if commit is None else " and committed")
+        return History(
+            HistoryKind.UNKNOWN,
+            f"{fact}, but {'no write was sent for it' if has_visible_writes else 'its output is not stored'}",
+            "no failed write or restart explains that, so look for where the application discards a fetched record",
+        )
+
+    def _find_last_stage(self, origin: Input, source: str) -> Input:
+        """Return the input, or else its record in a topic between two stages, since the first stage has not lost it."""
+        stages = [
+            (write.time, Input(topic, entry))
+            for topic in self._ledger.fetched.keys() - {source, origin.topic}
+            for write, entry in self._writes[topic, origin]
+            if write.state is WriteState.ACKNOWLEDGED
+        ]
+        _, record = max(stages, key=lambda stage: stage[0], default=(0.0, origin))
+        return record
+
+    def _explain_never_fetched(self, commit: Commit | None) -> History:
+        if self._ledger.input_log.deleted:
+            advice = "after OFFSET_OUT_OF_RANGE, resume at the log start offset"
+        elif self._lacks_position():
+            advice = "it has no stored position, so commit offsets for a group, and set auto.offset.reset=earliest"
+        else:
+            advice = "commit the offset that follows the last stored record, and resume exactly there"
+        fact = "the application passed over the input without fetching it"
+        return History(HistoryKind.NOT_FETCHED_AGAIN, fact + ("" if commit is None else ", and committed it"), advice)
+
+    def _explain_not_fetched_again(self, fetch: Fetch, *, has_failed_write: bool) -> History:
+        fact = "the input was not committed when its process ended, but the next process never fetched it again"
+        has_failure = has_failed_write or self._ledger.faults.call_failure_time is not None
+        if self._lacks_position():
+            advice = (
+                "it has no stored position, so a restart begins at the latest offset; commit offsets for a group, and "
+                "set auto.offset.reset=earliest"
+            )
+        elif has_failure and not self._was_interrupted(fetch.attempt):
+            fact = f"a write failed, and the application went on; {fact}"
+            advice = "check the result of each write before the application stores its position"
+        else:
+            advice = "store the position only after the output, and resume exactly at that position"
+        return History(HistoryKind.NOT_FETCHED_AGAIN, fact, advice)
+
+    def _explain_commit(self, commit: Commit, source: str, writes: list[Write]) -> History | None:
+        """Return the history of a committed input, if a failure or an interruption explains its missing output."""
+        faults = self._ledger.faults
+        if failed := [write for write in writes if 0 < write.end_time <= commit.time]:
+            if failed[-1].state is WriteState.UNCOMMITTED:
+                fact = "the input was committed after the transaction with its output had been aborted"
+                return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, "seek back to the committed offsets first")
+            return self._explain_commit_after_failure(commit, "its write", failed[0].end_time)
+        attempt = self._find_attempt(commit.attempt)
+        failure_time = faults.call_failure_time
+        if not writes and failure_time is not None and attempt and attempt.start_time <= failure_time <= commit.time:
+            return self._explain_commit_after_failure(commit, "a call", failure_time)
+        has_later_failure = failure_time is not None and failure_time > commit.time
+        if writes or has_later_failure or self._was_interrupted(commit.attempt):
+            return self._explain_commit_before_write(commit, source, writes)
+        return None
+
+    def _explain_commit_after_failure(self, commit: Commit, subject: str, failure_time: float) -> History:
+        attempt = self._find_attempt(commit.attempt)
+        seconds = commit.time - failure_time
+        delay = f"{seconds:.0f} s " if seconds >= _MIN_RETRY_S else ""
+        fact = f"the input was committed {delay}after {subject} had failed"
+        if attempt is not None and attempt.result.exit:
+            advice = "its exit with an error came too late; commit only what is stored, also when the consumer closes"
+        else:
+            advice = (
+                "check each result, and then retry for ever, exit with an error before the commit, or write the whole "
+                "record to another topic"
+            )
+        return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, advice)
+
+    def _explain_commit_before_write(self, commit: Commit, source: str, writes: list[Write]) -> History:
+        state = "acknowledged" if source in self._ledger.logs else "stored"
+        fact = f"offsets are committed before the output is {state}"
+        attempt = self._find_attempt(commit.attempt)
+        hold_time = self._ledger.faults.call_hold_time
+        calls = [call for log in self._ledger.call_logs for call in log.calls if call.has_response]
+        if hold_time is not None and any(hold_time < call.wall_time < commit.time for call in calls):
+            fact += ", once the calls for later records have finished"
+            advice = "commit each partition only up to its first unfinished record"
+        elif attempt is not None and attempt.signal_time is not None and attempt.signal_time <= commit.time:
+            fact += ", during the shutdown"
+            advice = "commit only what is stored, also when a flush times out or the consumer closes"
+        elif any(write.time <= commit.time for write in writes):
+            fact += ", while the write is still pending"
+            advice = "turn off auto-commit, wait for the result of each write, and commit afterwards"
+        else:
+            fact += ", by auto-commit or an early commit"
+            advice = "write first, check the result, and commit afterwards"
+        return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, advice)
+
+    def _lacks_position(self) -> bool:
+        return self._baseline.starts_at_latest and not self._ledger.commits
+
+    def _find_attempt(self, index: int | None) -> Attempt | None:
+        return None if index is None else self._ledger.attempts[index]
+
+    def _was_interrupted(self, index: int | None) -> bool:
+        """Return whether a process was killed, stopped by a deployment, or has failed. A second instance always is."""
+        attempt = self._find_attempt(index)
+        if attempt is None:
+            return True
+        was_deployed = attempt.stop is not None and attempt.stop.reason is StopReason.DEPLOYMENT
+        return attempt.has_crashed or was_deployed or bool(attempt.result.exit)

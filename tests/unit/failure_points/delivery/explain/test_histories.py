@@ -1,0 +1,134 @@
+"""The cause of a loss follows from what happened to its input. Times are seconds, and each process has ten."""
+
+from dataclasses import replace
+
+import pytest
+
+from mockcontroller.failure_points.cases.points import Point
+from mockcontroller.failure_points.delivery.explain.histories import HistoryKind, find_common_history
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
+from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
+from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.ledger import Commit, Fetch, WriteState
+from mockcontroller.failure_points.delivery.verdict.judge import judge_run
+from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from tests.unit.failure_points.delivery.runs import (
+    CRASHED,
+    RELAY,
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_run,
+    build_write,
+)
+
+IDS = ["A7001", "A7002", "A7003"]
+USUAL = build_run(IDS, inputs=IDS)
+FAILED = build_attempt("Fetch", exit_code=1)
+CASE = build_case("drop=before@Produce#1")
+
+
+def fetch(time, topic=INPUT_TOPIC):
+    return Fetch(topic, 0, range(3), int(time // 10), time)
+
+
+def commit(time, topic=INPUT_TOPIC):
+    return Commit(Point("OffsetCommit", 1), topic, 0, range(1), "billing", int(time // 10), time)
+
+
+def write(start, end, state=WriteState.UNACKNOWLEDGED):
+    return build_write(IDS[:1], state, attempt=int(start // 10))._replace(time=start, end_time=end)
+
+
+def build_loss(attempts, events, **fields):
+    """Return a run that lacks the output of its first input."""
+    attempts = [attempt._replace(start_time=10 * index) for index, attempt in enumerate(attempts)]
+    fetches, commits = ([event for event in events if isinstance(event, kind)] for kind in (Fetch, Commit))
+    writes = [event for event in events if event not in [*fetches, *commits]]
+    return build_run(IDS[1:], *attempts, inputs=IDS, fetches=fetches, commits=commits, writes=writes, **fields)
+
+
+def trace(ledger, usual=USUAL):
+    baseline = build_baseline(usual)
+    return find_common_history(judge_run(CASE, ledger, baseline), baseline)
+
+
+FAILED_CALL = FaultLog(has_failed_call=True, call_failure_time=2)
+
+
+@pytest.mark.parametrize(
+    ("attempts", "events", "faults", "kind"),
+    [
+        ([CRASHED, RELAY], [fetch(1), commit(2), write(3, 9)], FaultLog(), HistoryKind.COMMITTED_BEFORE_WRITE),
+        ([RELAY], [fetch(1), write(2, 4), commit(3)], FaultLog(), HistoryKind.COMMITTED_BEFORE_WRITE),
+        ([CRASHED, RELAY], [fetch(1), commit(2)], FaultLog(), HistoryKind.COMMITTED_BEFORE_WRITE),
+        ([RELAY], [fetch(1), commit(1.5)], FAILED_CALL, HistoryKind.COMMITTED_BEFORE_WRITE),
+        ([RELAY], [fetch(1), write(2, 3), commit(4)], FaultLog(), HistoryKind.COMMITTED_AFTER_FAILURE),
+        ([RELAY], [fetch(1), commit(4)], FAILED_CALL, HistoryKind.COMMITTED_AFTER_FAILURE),
+        ([FAILED, RELAY], [fetch(1), fetch(11), commit(12)], FAILED_CALL, HistoryKind.FETCHED_AGAIN_AND_SKIPPED),
+        ([CRASHED, RELAY], [fetch(1), write(2, 3), fetch(11)], FaultLog(), HistoryKind.FETCHED_AGAIN_AND_SKIPPED),
+        ([FAILED, RELAY], [fetch(1)], FAILED_CALL, HistoryKind.NOT_FETCHED_AGAIN),
+        ([CRASHED, RELAY], [fetch(1), commit(12)], FaultLog(), HistoryKind.NOT_FETCHED_AGAIN),
+        ([RELAY], [commit(1), fetch(2)], FaultLog(), HistoryKind.NOT_FETCHED_AGAIN),
+        ([RELAY], [fetch(1), commit(2)], FaultLog(), HistoryKind.UNKNOWN),
+    ],
+)
+def test_order_of_fetch_write_and_commit_gives_the_history(attempts, events, faults, kind):
+    assert trace(build_loss(attempts, events, faults=faults)).kind is kind
+
+
+def test_cause_does_not_depend_on_the_name_of_the_fault():
+    ledger = build_loss([FAILED, RELAY], [fetch(1), fetch(11), commit(12)], faults=FAILED_CALL)
+    names = ["outage@Dependency#1", "crash-in-call@Dependency#1", "rejected-write@Produce#1", "resume@Input#2"]
+
+    causes = {report_run(build_case(name), ledger, build_baseline(USUAL)).result.delivery.cause for name in names}
+
+    assert ["fetched again" in cause for cause in causes] == [True]
+
+
+def test_application_that_has_exited_is_not_told_to_exit():
+    history = trace(build_loss([FAILED, RELAY], [fetch(1), write(2, 3), commit(4)]))
+
+    assert (history.kind, "exit with an error before" in history.advice) == (HistoryKind.COMMITTED_AFTER_FAILURE, False)
+
+
+def test_restart_without_a_position_is_named():
+    history = trace(build_loss([FAILED, RELAY], [fetch(1)]), replace(USUAL, latest_remedy="the input was late"))
+
+    assert "no stored position" in history.advice
+
+
+def test_aborted_transaction_needs_a_seek():
+    assert "seek back" in trace(build_loss([RELAY], [fetch(1), write(2, 3, WriteState.UNCOMMITTED), commit(4)])).advice
+
+
+@pytest.mark.parametrize("has_later_call", [True, False])
+def test_commit_past_a_held_call_names_the_later_records_only_if_any_has_finished(has_later_call):
+    (api,) = parse_dependencies([], "127.0.0.1:1")
+    logs = [CallLog(api, [Call(9, 3, Phase.WORK, has_response=has_later_call, wall_time=3)])]
+    faults = FaultLog(has_failed_call=True, call_hold_time=2)
+
+    history = trace(build_loss([CRASHED, RELAY], [fetch(1), commit(4)], faults=faults, call_logs=logs))
+
+    assert ("first unfinished record" in history.advice) == has_later_call
+
+
+def test_loss_in_a_second_stage_has_the_history_of_that_stage():
+    stage = {"topics": {"stage": IDS}, "fetched": {**USUAL.fetched, "stage": [(0, 0), (0, 1), (0, 2)]}}
+    events = [fetch(1), commit(2), fetch(3, "stage"), write(4, 5), commit(6, "stage")]
+
+    history = trace(build_loss([RELAY], events, **stage), build_run(IDS, inputs=IDS, **stage))
+
+    assert history.kind is HistoryKind.COMMITTED_AFTER_FAILURE
+
+
+def test_inputs_with_several_outputs_are_counted_and_named():
+    orders = [f'{{"note": "{"x" * 200}", "id": "{each}"}}' for each in IDS]
+    records = [f"{'x' * 200} {side} {each}" for each in IDS for side in ("debit", "credit")]
+    baseline = build_baseline(build_run(records, inputs=orders))
+
+    first, *others = report_run(CASE, build_run(records[4:], inputs=orders), baseline).result.difference
+
+    assert first.startswith("2 inputs lost, in 4 output records")
+    assert [each in line for each, line in zip(IDS, others, strict=False)] == [True, True]
