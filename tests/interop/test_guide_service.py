@@ -2,6 +2,7 @@
 
 import json
 import re
+import subprocess
 import sys
 
 import pytest
@@ -9,7 +10,7 @@ import pytest
 from mockcontroller.real_kafka.process import reserve_port
 from tests.browser import open_at_width, save_screenshot, wait_for_text
 from tests.interop.delivery_commands import SERVICE_FLAGS
-from tests.unit.command.every_fault_runs import run_every_fault
+from tests.unit.command.every_fault_runs import MOCK_CONTROLLER, run_every_fault
 from tests.unit.docs.console import ROOT
 from tests.unit.docs.pages import find_files
 
@@ -20,16 +21,20 @@ LOSSY_SERVICE = find_files(PAGE)["billing.py"]
 CRASH_BEFORE_WRITE = "crash=before@Produce#1"
 
 
-def judge_service(directory, source, faults):
-    """Return the exit code, and the outcome of each case with its lost and duplicated records."""
+def write_service(directory, source, *options):
+    """Return the arguments of every-fault for a service and its input."""
     port = reserve_port()
     program = directory / "billing.py"
     program.write_text(source.replace(":9092", f":{port}"))
     (directory / "orders.txt").write_text("".join(f'{{"id": "A{n}", "amount": 125}}\n' for n in range(7001, 7021)))
-    options = [*SERVICE_FLAGS, "--broker-listen", f"127.0.0.1:{port}", "--faults", faults, "--format", "json"]
-    options += ["--input", str(directory / "orders.txt"), "--html", str(directory / "report.html")]
+    files = ["--input", str(directory / "orders.txt"), "--html", str(directory / "report.html")]
+    address = ["--broker-listen", f"127.0.0.1:{port}"]
+    return [*SERVICE_FLAGS, *address, *options, *files, "--", sys.executable, str(program)]
 
-    process = run_every_fault(*options, "--", sys.executable, str(program))
+
+def judge_service(directory, source, faults):
+    """Return the exit code, and the outcome of each case with its lost and duplicated records."""
+    process = run_every_fault(*write_service(directory, source, "--faults", faults, "--format", "json"))
 
     assert process.stdout, process.stderr
     cases = json.loads(process.stdout)["cases"]
@@ -48,6 +53,19 @@ def test_service_that_commits_first_loses_a_record(tmp_path, request):
     marks = ("OffsetCommit#1 commits past the lost record", "<- crash=before", "is killed", "restarts")
     assert re.search(".*\n.*".join(marks), figure.text), figure.text
     save_screenshot(figure, "lost-record")
+
+
+def test_loss_and_its_cause_are_still_in_a_small_terminal_at_the_end(tmp_path):
+    arguments = write_service(tmp_path, LOSSY_SERVICE, "--fail-fast")
+
+    program = MOCK_CONTROLLER.with_name("every-fault")
+    process = subprocess.run([program, *arguments], capture_output=True, text=True, check=False)
+
+    rows = [line[start : start + 120] for line in process.stdout.splitlines() for start in range(0, len(line) + 1, 120)]
+    # The shell's prompt takes the last of the 24 rows.
+    screen = "\n".join(rows[-23:])
+    assert [text for text in ("1 lost: ", "lost input: ", "usual cause: ") if text not in screen] == [], screen
+    assert "\n    every-fault --faults" in screen
 
 
 def test_service_that_commits_last_only_repeats_a_record(tmp_path):

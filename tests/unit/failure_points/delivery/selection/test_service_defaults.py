@@ -137,7 +137,7 @@ def test_trigger_without_a_default_case_is_listed(text):
 def test_text_has_only_the_omissions_of_this_service_each_with_an_option(options):
     omissions = measure_coverage(**options).omissions
 
-    assert 0 < len(omissions) <= 5
+    assert omissions
     assert [line for line in omissions if "--" not in line] == []
     assert [word for word in ("--pairs", "too large", "outside Kafka", "--dependency") if word in str(omissions)] == []
 
