@@ -84,7 +84,7 @@ def _list_coverage_lines(report: Report) -> list[str]:
     if report.coverage is None:
         return []
     if report.wrong:
-        return ["not tried: see --html or --format json, or repair the application and run this again"]
+        return ["not tried: other causes of losses, which --html and --format json list"]
     return [*report.coverage.describe_extent(), *(f"not tried: {line}" for line in report.coverage.omissions)]
 
 

@@ -88,8 +88,8 @@ class _Tracer:
             return History(
                 HistoryKind.FETCHED_AGAIN_AND_SKIPPED,
                 f"the input was fetched again, and then {'committed without an' if commit else 'had no'} output",
-                "if the application takes it for done, as by a marker or a row from its first try, store that together "
-                "with the output or after it",
+                "the application may skip it as a duplicate, because of a marker or a row from its first try; store "
+                "such a marker only after the output, or in the same transaction",
             )
         has_visible_writes = source in self._ledger.logs and self._indexes[source].has_link
         fact = "the input was fetched" + ("" if commit is None else " and committed")
@@ -161,8 +161,8 @@ class _Tracer:
             advice = "its exit with an error came too late; commit only what is stored, also when the consumer closes"
         else:
             advice = (
-                "check each result, and then retry for ever, exit with an error before the commit, or write the whole "
-                "record to another topic"
+                "check each result; after a failure, write the whole record to another topic, exit with an error "
+                "before the commit, or retry until the write succeeds"
             )
         return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, advice)
 
