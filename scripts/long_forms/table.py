@@ -308,7 +308,7 @@ FORMS = (
         summary="the verdicts on services with a database, an API or callers; DEPENDENCIES takes options",
         command="python -m tests.clients.dependencies {DEPENDENCIES}",
         needs=(*KAFKA, GO, POSTGRES, MARIADB, require_program("curl")),
-        duration="101 minutes on busy cores",
+        duration="about three hours",
         is_timed=True,
     ),
     Form(

@@ -115,7 +115,10 @@ def _explain_loss(verdict: Verdict, baseline: Baseline) -> str:
         return f"{history.fact}; {history.advice}"
     if ledger.has_aborted:
         return "a transaction was aborted, and its records were not sent again; seek back, or repeat them"
-    if ledger.has_failed_write and not any(attempt.has_crashed for attempt in ledger.attempts):
+    has_crashed = any(attempt.has_crashed for attempt in ledger.attempts)
+    if ledger.faults.call_failure_time is not None and not has_crashed:
+        return "a call failed, and its records did not arrive later; check the result of each call before the commit"
+    if ledger.has_failed_write and not has_crashed:
         return (
             "a write failed, and its records were not sent again; enable retries and idempotence, check each result, "
             "and exit with an error if a write fails for good"
@@ -124,8 +127,8 @@ def _explain_loss(verdict: Verdict, baseline: Baseline) -> str:
         return "the records were never stored, and the application has no input that would show why"
     restart = "the application was restarted, but " if len(ledger.attempts) > 1 else ""
     return (
-        f"{restart}no id shows which inputs are lost, so their history is not known; give each record of --input an id "
-        "that reaches an output"
+        f"{restart}the missing records cannot be traced to single inputs, so their history is not known; give each "
+        "record of --input an id of its own that reaches an output"
     )
 
 

@@ -40,21 +40,22 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
         cause = f"it does not exit within --timeout {settings.timeout:g}; add --service if it runs until it is stopped"
     else:
         cause = f"it {describe_exit(result)}{observations}"
-    # A service that waits for a real response has nothing wrong with its input or its addresses.
     advice = advise_on_responses(ledger)
-    if not advice:
-        remedies = [] if ledger.stop is None or not ledger.stop.remedy else [ledger.stop.remedy]
-        advice = [*remedies, *unused]
+    # A service that reads nothing before it gets a real response has nothing wrong with its input or its addresses.
+    if not advice or ledger.fetched_inputs:
+        advice += [*([] if ledger.stop is None or not ledger.stop.remedy else [ledger.stop.remedy]), *unused]
     facts = [*(describe_progress(ledger) if result.exit is None else ()), *describe_responses(ledger)]
     advice += advise_on_input(ledger, settings)
     raise BaselineFailedError(format_failure(f"without any fault {cause}", result, advice, facts))
 
 
 def advise_on_responses(ledger: Ledger) -> list[str]:
-    """Return a hint if the application has read from the stand-in for an API, which has no data."""
+    """Return a hint if the application has read from the stand-in for an API, or TARGET has rejected its requests."""
     stand_ins = [log for log in ledger.call_logs if log.dependency.target is None]
     if any(route.startswith(("GET", "HEAD")) for log in stand_ins for route, _ in log.statuses):
         return ["if it needs real responses, run a fake of that API, and give --output-http LISTEN=TARGET"]
+    if any(log.statuses and not ledger.http_output for log in ledger.call_logs if log.dependency.target is not None):
+        return ["only a request with a status of 2xx is stored, so check the API at TARGET and the credentials for it"]
     return []
 
 

@@ -49,6 +49,8 @@ def find_common_history(verdict: Verdict, baseline: Baseline) -> History | None:
         return None
     tracer = _Tracer(ComparedRun(verdict.account, baseline))
     histories = [tracer.trace(record.origins[0], record.source) for record in lost[:_SAMPLE_SIZE]]
+    # After one failed write, a client may reject the further ones by itself, so that the runner never sees them.
+    histories = [history for history in histories if history.kind is not HistoryKind.UNKNOWN] or histories
     ((kind, _),) = Counter(history.kind for history in histories).most_common(1)
     return next(history for history in histories if history.kind is kind)
 
@@ -58,6 +60,11 @@ class _Tracer:
         self._ledger = run.ledger
         self._baseline = run.baseline
         self._indexes = run.traces.likely_indexes
+        self._abort_times = [
+            request.completion.time
+            for request in run.ledger.requests
+            if request.api == "EndTxn" and not getattr(request.body, "committed", True) and request.completion
+        ]
         self._writes: dict[tuple[str, Input], list[tuple[Write, Entry]]] = defaultdict(list)
         """By topic and input, each record that was sent for that input."""
         for write in run.ledger.writes:
@@ -82,6 +89,9 @@ class _Tracer:
         writes = [write for write in writes if write.time >= fetches[-1].time]
         if fetches[-1].attempt != last_attempt:
             return self._explain_not_fetched_again(fetches[-1], has_failed_write=bool(writes))
+        if commit is not None and self._has_aborted(fetches[-1].time, commit.time):
+            fact = "the input was committed after a transaction had been aborted, and was not fetched again in between"
+            return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, "after an abort, seek back to the last commit")
         if commit is not None and (history := self._explain_commit(commit, source, writes)):
             return history
         if len(fetches) > 1:
@@ -91,13 +101,20 @@ class _Tracer:
                 "the application may skip it as a duplicate, because of a marker or a row from its first try; store "
                 "such a marker only after the output, or in the same transaction",
             )
+        return self._describe_unexplained(commit, source)
+
+    def _describe_unexplained(self, commit: Commit | None, source: str) -> History:
+        """Return what is known about an input that was fetched once, and that no failure has met."""
         has_visible_writes = source in self._ledger.logs and self._indexes[source].has_link
         fact = "the input was fetched" + ("" if commit is None else " and committed")
-        return History(
-            HistoryKind.UNKNOWN,
-            f"{fact}, but {'no write was sent for it' if has_visible_writes else 'its output is not stored'}",
-            "no failed write or restart explains that, so look for where the application discards a fetched record",
-        )
+        fact += ", but no write was sent for it" if has_visible_writes else ", but its output is not stored"
+        if self._ledger.input_log.bad_keys:
+            advice = "check whether a bad record ends its whole batch, and handle the error of each record by itself"
+        elif self._ledger.originals:
+            advice = "check whether a full queue or a large poll makes the application drop records"
+        else:
+            advice = "the run does not show why, so look for where the application discards a fetched record"
+        return History(HistoryKind.UNKNOWN, fact, advice)
 
     def _find_last_stage(self, origin: Input, source: str) -> Input:
         """Return the input, or else its record in a topic between two stages, since the first stage has not lost it."""
@@ -114,7 +131,7 @@ class _Tracer:
         if self._ledger.input_log.deleted:
             advice = "after OFFSET_OUT_OF_RANGE, resume at the log start offset"
         elif self._lacks_position():
-            advice = "it has no stored position, so commit offsets for a group, and set auto.offset.reset=earliest"
+            advice = "store a position by committing offsets for a group, and set auto.offset.reset=earliest"
         else:
             advice = "commit the offset that follows the last stored record, and resume exactly there"
         fact = "the application passed over the input without fetching it"
@@ -125,8 +142,8 @@ class _Tracer:
         has_failure = has_failed_write or self._ledger.faults.call_failure_time is not None
         if self._lacks_position():
             advice = (
-                "it has no stored position, so a restart begins at the latest offset; commit offsets for a group, and "
-                "set auto.offset.reset=earliest"
+                "the application has no stored position, so a restart begins at the latest offset; commit offsets for "
+                "a group, and set auto.offset.reset=earliest"
             )
         elif has_failure and not self._was_interrupted(fetch.attempt):
             fact = f"a write failed, and the application went on; {fact}"
@@ -138,10 +155,10 @@ class _Tracer:
     def _explain_commit(self, commit: Commit, source: str, writes: list[Write]) -> History | None:
         """Return the history of a committed input, if a failure or an interruption explains its missing output."""
         faults = self._ledger.faults
+        if any(write.state is WriteState.UNCOMMITTED for write in writes) and commit.point.api == "OffsetCommit":
+            fact = "offsets are committed outside the transaction, before that has ended"
+            return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, "send the offsets with the transaction")
         if failed := [write for write in writes if 0 < write.end_time <= commit.time]:
-            if failed[-1].state is WriteState.UNCOMMITTED:
-                fact = "the input was committed after the transaction with its output had been aborted"
-                return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, "seek back to the committed offsets first")
             return self._explain_commit_after_failure(commit, "its write", failed[0].end_time)
         attempt = self._find_attempt(commit.attempt)
         failure_time = faults.call_failure_time
@@ -158,7 +175,8 @@ class _Tracer:
         delay = f"{seconds:.0f} s " if seconds >= _MIN_RETRY_S else ""
         fact = f"the input was committed {delay}after {subject} had failed"
         if attempt is not None and attempt.result.exit:
-            advice = "its exit with an error came too late; commit only what is stored, also when the consumer closes"
+            fact += ", and the process exited only then"
+            advice = "check the result of each write before its commit, also before a commit at the close"
         else:
             advice = (
                 "check each result; after a failure, write the whole record to another topic, exit with an error "
@@ -183,8 +201,11 @@ class _Tracer:
             advice = "turn off auto-commit, wait for the result of each write, and commit afterwards"
         else:
             fact += ", by auto-commit or an early commit"
-            advice = "write first, check the result, and commit afterwards"
+            advice = "write first, check the result, and then commit the offset that follows the written record"
         return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, advice)
+
+    def _has_aborted(self, start_time: float, end_time: float) -> bool:
+        return any(start_time <= time <= end_time for time in self._abort_times)
 
     def _lacks_position(self) -> bool:
         return self._baseline.starts_at_latest and not self._ledger.commits

@@ -34,8 +34,8 @@ def describe_progress(ledger: Ledger) -> Iterator[str]:
     last_times = sorted((max(values), name) for name, values in times.items() if values)
     if len(last_times) > 1:
         start_time = ledger.attempts[0].start_time
-        clauses = [f"its last {name} at {time - start_time:.1f} s" for time, name in last_times]
-        yield f"after its start came {', then '.join(clauses)}"
+        clauses = [f"its last {name} was at {time - start_time:.1f} s" for time, name in last_times]
+        yield f"counted from its start, {', and '.join(clauses)}"
     partitions = {(record.topic, record.entry.partition) for record in inputs}
     partitions -= {(record.topic, record.entry.partition) for record in inputs if ledger.is_fetched(record)}
     if partitions:

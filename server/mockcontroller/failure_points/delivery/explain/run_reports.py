@@ -153,8 +153,9 @@ def _describe_findings(findings: Findings, ledger: Ledger, *, is_complete: bool)
     if findings.unstored:
         yield f"{findings.unstored.total():,} lost although acknowledged: {format_examples(findings.unstored)}"
     others = findings.difference._replace(lost=findings.difference.lost - findings.unstored)
-    input_count = len(findings.fates.select_inputs(Fate.LOST))
-    if is_complete and not findings.unstored and 0 < input_count != others.lost.total():
+    origins = {record.origin for record in findings.fates.select_missing(Fate.LOST)}
+    input_count = 0 if None in origins else len(origins)
+    if is_complete and not findings.unstored and 0 < input_count < others.lost.total():
         records = format_count(others.lost.total(), "output record")
         yield f"{format_count(input_count, 'input')} lost, in {records}: {format_examples(others.lost)}"
         others = others._replace(lost=Counter())

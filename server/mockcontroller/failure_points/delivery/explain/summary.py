@@ -120,23 +120,25 @@ class Summary:
     def _list_untried(self, results: Sequence[Result], selection: CaseSelection) -> Iterator[Omission]:
         baseline = self._baseline
         if not selection.cases:
-            yield Omission.show("any fault, since records are lost without one")
+            yield Omission.build_shown("any fault, since records are lost without one")
             return
         counted_names = {result.name for result in results if result.is_counted}
         if missed_names := [name for name in map(format_case, selection.cases) if name not in counted_names]:
-            # The list of cases and the totals have these.
+            # The text report already lists or counts the cases that did not count.
             yield Omission(format_list(missed_names, MAX_NAMED_CASES))
         passed_names = [result.name for result in results if result.right]
-        yield from (Omission.show(self._unseen[name]) for name in passed_names if name in self._unseen)
+        yield from (Omission.build_shown(self._unseen[name]) for name in passed_names if name in self._unseen)
         if selection.omitted_count:
-            yield Omission.show(f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})")
+            yield Omission.build_shown(
+                f"{format_count(selection.omitted_count, 'further case')} (--faults {ALL_FAULTS})"
+            )
         coverages = self._measure_coverage(selection)
         if baseline.settings.named_faults is None:
             for fault_class, coverage in coverages.items():
                 yield from fault_class.list_omissions(coverage)
             yield from map(Omission, self._list_unreached_requests())
         else:
-            yield Omission.show("the cases that --faults omits")
+            yield Omission.build_shown("the cases that --faults omits")
         for fault_class, coverage in coverages.items():
             yield from map(Omission, fault_class.list_limits(coverage))
         yield from map(Omission, self._list_limits())
@@ -168,7 +170,7 @@ class Summary:
             keys = [[entry.key for entry in entries if entry.key is not None] for entries in outputs]
             has_repeated_key = any(len(set(each)) < len(each) for each in keys)
             text = "the order of records (--ordered)"
-            yield Omission.show(text) if has_repeated_key else Omission(text)
+            yield Omission.build_shown(text) if has_repeated_key else Omission(text)
         elif any(entry.key is None for entry in baseline.first.output):
             yield Omission("the order of records without a key")
 

@@ -33,10 +33,10 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
     if triggers_by_fault:
         # A trial of a single case would otherwise have an entry for each other fault.
         text = f"{', '.join(triggers_by_fault.values())} ({_OPTION}{','.join(triggers_by_fault)})"
-        yield Omission.show(text) if has_defaults else Omission(text)
+        yield Omission.build_shown(text) if has_defaults else Omission(text)
     for (remedy, is_shown), triggers in triggers_by_remedy.items():
         text = f"{', '.join(triggers)} ({remedy})"
-        yield Omission.show(text) if is_shown and has_defaults else Omission(text)
+        yield Omission.build_shown(text) if is_shown and has_defaults else Omission(text)
     yield from (Omission(f"{trigger} ({remedy})") for trigger, remedy in _list_other_triggers(results, baseline))
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
-from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import (
     JOIN_APIS,
@@ -14,9 +13,6 @@ from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequ
 from mockcontroller.failure_points.delivery.kafka.coordinators import remove_members
 from mockcontroller.failure_points.delivery.model.omissions import Omission
 from mockcontroller.failure_points.delivery.run.run_context import RunContext, list_application_requests
-
-if TYPE_CHECKING:
-    pass
 
 
 class Rebalance(ClusterChange):

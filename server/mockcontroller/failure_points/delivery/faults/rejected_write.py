@@ -95,7 +95,7 @@ class RejectedBatch(RejectedWrite):
     def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         selected = set(map(str, coverage.faults))
         if omitted := [name for name in cls.list_required_cases(coverage.baseline) if name not in selected]:
-            yield Omission.offer(format_list(omitted, _MAX_NAMED_OMISSIONS), f"--faults {cls.name}")
+            yield Omission.build_with_option(format_list(omitted, _MAX_NAMED_OMISSIONS), f"--faults {cls.name}")
 
     @property
     def topic(self) -> str | None:

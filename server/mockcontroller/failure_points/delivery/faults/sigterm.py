@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from typing import TYPE_CHECKING
 
 import trio
 
@@ -11,9 +10,6 @@ from mockcontroller.failure_points.delivery.faults.delivery_fault import Deliver
 from mockcontroller.failure_points.delivery.faults.mock_triggers import HeldRequest, add_to_mock, hold_retries
 from mockcontroller.failure_points.delivery.run.run_context import RunContext
 from mockcontroller.faults.fault import Fault
-
-if TYPE_CHECKING:
-    pass
 
 
 class Sigterm(DeliveryFault):

@@ -22,7 +22,7 @@ class Dependency(NamedTuple):
 
     @property
     def is_http(self) -> bool:
-        """Whether it is that of ``--output-http``, whose requests are parsed and judged."""
+        """Whether the dependency is the API of ``--output-http``, whose requests are parsed and judged."""
         return self.api == HTTP_API
 
     def __str__(self) -> str:

@@ -13,11 +13,11 @@ class Omission(NamedTuple):
     """The line in the text report, with its option. A limit of every trial has none, and is in the reference."""
 
     @classmethod
-    def show(cls, text: str) -> Omission:
+    def build_shown(cls, text: str) -> Omission:
         """Return an omission whose text already has its option."""
         return cls(text, text)
 
     @classmethod
-    def offer(cls, text: str, option: str) -> Omission:
+    def build_with_option(cls, text: str, option: str) -> Omission:
         """Return an omission that this option would try."""
         return cls(text, f"{text} ({option})")

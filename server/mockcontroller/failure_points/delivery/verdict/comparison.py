@@ -16,6 +16,7 @@ from mockcontroller.failure_points.delivery.model.sources import HTTP_OUTPUT
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import list_unaccepted_calls
 from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
 from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids, select_without_id
+from mockcontroller.failure_points.delivery.verdict.replays import allow_for_replays
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
 
 if TYPE_CHECKING:
@@ -42,33 +43,9 @@ class ComparedRun:
         """Return how a judged output differs."""
         comparison = self._compare_records(source)
         if source == HTTP_OUTPUT and self.baseline.settings.forwards_http and comparison.unexpected:
-            return self._count_replays_as_duplicates(comparison)
+            actual, expected = self.account.outputs[source], self.baseline.first.outputs[source]
+            return allow_for_replays(comparison, actual, expected, self.traces.indexes[source])
         return comparison
-
-    def _count_replays_as_duplicates(self, comparison: Comparison) -> Comparison:
-        """Return the comparison with each further request for a delivered input as a duplicate, whatever its text.
-
-        A real API remembers the first request, so a replay may send PATCH in place of POST. That may have the API's
-        own id in place of the input's.
-        """
-        index = self.traces.indexes[HTTP_OUTPUT]
-        replacements = [change.actual for change in comparison.changes if change.is_replacement]
-        undelivered_ids = index.find_ids(*replacements).union(*(record.ids for record in comparison.missing))
-        delivered_ids = index.find_ids(*self.baseline.first.outputs[HTTP_OUTPUT]) - undelivered_ids
-        # A request without an id may be a changed form of a missing one.
-        lacks_untraced = not all(record.ids for record in comparison.missing)
-        texts = {
-            entry.text
-            for entry in self.account.outputs[HTTP_OUTPUT]
-            if index.find_ids(entry) <= delivered_ids and (index.find_ids(entry) or not lacks_untraced)
-        }
-        texts.difference_update(entry.text for entry in replacements)
-        replays = Counter({text: count for text, count in comparison.unexpected.items() if text in texts})
-        return comparison._replace(
-            duplicated=comparison.duplicated + replays,
-            unexpected=comparison.unexpected - replays,
-            changes=[change for change in comparison.changes if change.actual.text not in replays],
-        )
 
     def _compare_records(self, source: str) -> Comparison:
         index = self.traces.indexes[source]

@@ -75,6 +75,8 @@ class Comparison(NamedTuple):
     """Whether the inputs are grouped into other records than without faults."""
     uncompared: Sequence[str] = ()
     """The texts of the regrouped records of which only the ids could be checked."""
+    unchecked_requests: Sequence[str] = ()
+    """The new texts of the requests that were taken for replays, or for usual requests with the API's own ids."""
 
     @property
     def is_equal(self) -> bool:

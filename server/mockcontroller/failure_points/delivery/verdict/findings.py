@@ -54,6 +54,8 @@ class Findings(NamedTuple):
     """Whether those changes may hide a loss."""
     uncompared: tuple[str, ...] = ()
     """The regrouped records of which only the ids were checked."""
+    unchecked_requests: tuple[str, ...] = ()
+    """The requests to the user's own API whose new texts were not checked."""
     interruption: RiskCode | None = None
     """The risk of a stop or a skip. Either leaves the whole output incomplete, and so explains any other difference."""
 
@@ -122,6 +124,7 @@ def compare_with_baseline(
         allowed_changes=tuple(new.allowed.example for new in new_records.values() if new.allowed.example),
         has_unchecked_changes=any(new.allowed.is_unchecked for new in new_records.values()),
         uncompared=tuple(text for comparison in comparisons.values() for text in comparison.uncompared),
+        unchecked_requests=tuple(text for each in comparisons.values() for text in each.unchecked_requests),
         interruption=_find_interruption(evidence, fates, has_unexpected=bool(unexpected)),
     )
 

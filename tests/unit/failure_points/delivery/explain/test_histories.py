@@ -19,6 +19,7 @@ from tests.unit.failure_points.delivery.runs import (
     build_attempt,
     build_baseline,
     build_case,
+    build_request,
     build_run,
     build_write,
 )
@@ -99,8 +100,25 @@ def test_restart_without_a_position_is_named():
     assert "no stored position" in history.advice
 
 
-def test_aborted_transaction_needs_a_seek():
-    assert "seek back" in trace(build_loss([RELAY], [fetch(1), write(2, 3, WriteState.UNCOMMITTED), commit(4)])).advice
+@pytest.mark.parametrize("writes", [[], [write(2, 3, WriteState.UNCOMMITTED)]], ids=["rejected by the client", "sent"])
+def test_commit_after_an_aborted_transaction_needs_a_seek(writes):
+    attempt = build_attempt(build_request("EndTxn", committed=False))
+    attempt.requests[0].completion.time = 3.5
+
+    assert "seek back" in trace(build_loss([attempt], [fetch(1), *writes, commit(4)])).advice
+
+
+def test_commit_beside_an_open_transaction_is_not_called_an_abort():
+    history = trace(build_loss([CRASHED, RELAY], [fetch(1), write(2, 3, WriteState.UNCOMMITTED), commit(4)]))
+
+    assert (history.kind, "with the transaction" in history.advice) == (HistoryKind.COMMITTED_BEFORE_WRITE, True)
+
+
+def test_input_with_a_known_history_outweighs_those_without_one():
+    commits = [commit(4)._replace(offsets=range(3))]
+    ledger = build_run([], inputs=IDS, fetches=[fetch(1)], commits=commits, writes=[write(2, 3)])
+
+    assert trace(ledger).kind is HistoryKind.COMMITTED_AFTER_FAILURE
 
 
 @pytest.mark.parametrize("has_later_call", [True, False])

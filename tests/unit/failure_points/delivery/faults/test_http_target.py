@@ -12,6 +12,7 @@ from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.errors import UnjudgedRunError
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
+from mockcontroller.failure_points.delivery.model.ledger import Entry
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.run.dependencies.endpoints import drain_endpoints, open_endpoints
 from mockcontroller.failure_points.delivery.run.dependencies.port import Port
@@ -149,3 +150,32 @@ def test_further_request_for_a_delivered_input_is_a_duplicate_only_with_a_target
     )
 
     assert result.outcome.value == outcome
+
+
+def judge_requests(usual_paths, paths):
+    """Return the outcome and the remarks of a run that has created each invoice, and then sent these requests."""
+
+    def build_requests(keys):
+        further = [Entry(key, key.encode(), b"{}") for key in keys]
+        return [*build_entries(POSTS, key=b"POST /invoices"), *further]
+
+    fields = {"inputs": IDS, "prints": True, "outputs": Outputs(has_http=True)}
+    usual, ledger = (build_run("", http_output=build_requests(keys), **fields) for keys in (usual_paths, paths))
+    baseline = build_baseline(usual, output_http="127.0.0.1:1=127.0.0.1:2")
+    result, remarks = report_run(build_case("lost-response@Http#1"), ledger, baseline)
+    return result.outcome.value, " ".join(remark.detail for remark in remarks)
+
+
+@pytest.mark.parametrize(
+    ("usual_paths", "paths", "outcome", "quoted"),
+    [
+        ([], ["DELETE /invoices/A7001"], "unexpected", ""),
+        ([], ["PATCH /invoices/A7001"], "duplicated", "PATCH /invoices/A7001"),
+        (["POST /invoices/1/send"], ["POST /invoices/2/send"], "same", "POST /invoices/2/send"),
+        (["POST /invoices/1/send"], ["POST /invoices/1/void"], "unexpected", ""),
+    ],
+)
+def test_request_that_passes_with_a_new_text_is_quoted(usual_paths, paths, outcome, quoted):
+    actual_outcome, details = judge_requests(usual_paths, paths)
+
+    assert (actual_outcome, details.rpartition(": ")[2]) == (outcome, quoted)

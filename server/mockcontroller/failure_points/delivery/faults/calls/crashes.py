@@ -106,7 +106,7 @@ class SlowCall(_CrashAfterHold):
         apis = dict.fromkeys(request.point.api for request in cls.list_own_points(coverage.baseline))
         tried_apis = {fault.point.api for fault in coverage.faults}
         if names := [f"{cls.name}@{api}" for api in apis if api not in tried_apis]:
-            yield Omission.offer(", ".join(names), f"--faults {cls.name}")
+            yield Omission.build_with_option(", ".join(names), f"--faults {cls.name}")
 
 
 def _choose_later_call(profile: CallProfile) -> int:

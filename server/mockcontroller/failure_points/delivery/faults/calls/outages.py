@@ -63,7 +63,7 @@ class Outage(_Outage):
         for api, profile in coverage.baseline.call_profiles.items():
             if len(profile.later_record) > MAX_CALLS_OF_RECORD:
                 text = f"some of a record's {len(profile.later_record)} calls"
-                yield Omission.show(f"{text} (--faults {cls.name}@{api}#N)")
+                yield Omission.build_shown(f"{text} (--faults {cls.name}@{api}#N)")
 
 
 class LongOutage(_Outage):

@@ -71,7 +71,7 @@ class Unavailable(CallFault):
     def list_omissions(cls, coverage: FaultCoverage) -> Iterator[Omission]:
         if routes := _list_routes(coverage.baseline)[_MAX_ROUTES:]:
             option = f"--faults '{cls.name} route={routes[0]}@{HTTP_API}#1'"
-            yield Omission.offer(f"{cls.name} at {format_list(routes, _MAX_ROUTES)}", option)
+            yield Omission.build_with_option(f"{cls.name} at {format_list(routes, _MAX_ROUTES)}", option)
 
     @property
     def route(self) -> str | None:

@@ -3,13 +3,12 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 import trio
 
 from mockcontroller.failure_points.cases.broker_apis import JOIN_APIS
-from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
 from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
 from mockcontroller.failure_points.delivery.faults.situations.holds import hold_writes
 from mockcontroller.failure_points.delivery.faults.situations.situation import (
@@ -28,6 +27,7 @@ from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -151,11 +151,10 @@ class Takeover(TwoInstances):
             await run.state.second.stop(is_crash=True)
         await _go_on_without_second(run, nursery)
 
-    @classmethod
-    def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:
-        outputs = coverage.baseline.outputs
-        if coverage.faults and coverage.baseline.settings.dependency and LINES not in outputs.sources:
-            yield "a takeover during a call to --dependency (--output-command)"
+    def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
+        if baseline.settings.dependency and LINES not in baseline.outputs.sources:
+            return "a takeover during a call to --dependency (--output-command)"
+        return None
 
 
 async def _go_on_without_second(run: RunContext, nursery: trio.Nursery) -> None:

@@ -51,18 +51,18 @@ class HttpApi(Endpoint):
         key = request.method + b" " + request.target
         records = split_request(key, self._decode(request, body))
         if request.method in _SAFE_METHODS or not records:
-            return await self._store(request, body, records=())
+            return await self._respond(request, body, records=())
         call = self._begin_call(peer, len(body), route=name_route(key))
         try:
             await self._pass_request(call)
         except UnavailableError:
             return _EMPTY_OBJECT._replace(status=HTTPStatus.SERVICE_UNAVAILABLE)
-        response = await self._store(request, body, records)
+        response = await self._respond(request, body, records)
         await self._pass_response(call)
         return response
 
-    async def _store(self, request: h11.Request, body: bytes, records: Sequence[Record]) -> Response:
-        """Return the response to a request. Raises ``trio.BrokenResourceError`` if the target sends none."""
+    async def _respond(self, request: h11.Request, body: bytes, records: Sequence[Record]) -> Response:
+        """Return the response, and store the records at a success. Raises ``trio.BrokenResourceError`` without one."""
         target = self.port.dependency.target
         if target is None:
             self._record_response(request, _EMPTY_OBJECT, records)

@@ -82,7 +82,7 @@ class ServerConnection(_Connection):
         return request, await self.read_body()
 
     async def respond(self, response: Response, *, has_body: bool) -> None:
-        """Send a response. That to a HEAD request has no body."""
+        """Send a response. The response to a HEAD request has no body."""
         reason = ""
         with suppress(ValueError):
             reason = HTTPStatus(response.status).phrase
