@@ -13,6 +13,7 @@ from mockcontroller.failure_points.delivery.model.ledger import Ledger, WriteSta
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import is_unaccepted
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
+from mockcontroller.failure_points.delivery.verdict.replays import is_deletion
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
@@ -54,6 +55,9 @@ def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
         if has_changed_records and not any(record.ids for record in findings.fates.select_covered(None)):
             return _GENERAL_CAUSES[Outcome.UNEXPECTED]
         return _explain_lost_call(findings) or _explain_loss(verdict, baseline)
+    requests = verdict.account.ledger.http_output
+    if any(is_deletion(request) and request.text in findings.difference.unexpected for request in requests):
+        return "the application sent a DELETE that may undo a stored request; after an error, retry the request instead"
     if outcome is Outcome.UNEXPECTED and differs_only_beside_ids(findings, baseline):
         return COMPARE_IDS_ADVICE
     if outcome is Outcome.DUPLICATED:
@@ -127,8 +131,8 @@ def _explain_loss(verdict: Verdict, baseline: Baseline) -> str:
         return "the records were never stored, and the application has no input that would show why"
     restart = "the application was restarted, but " if len(ledger.attempts) > 1 else ""
     return (
-        f"{restart}the missing records cannot be traced to single inputs, so their history is not known; give each "
-        "record of --input an id of its own that reaches an output"
+        f"{restart}the missing records cannot be traced to single inputs, so their history is not known; that needs "
+        "the id of one input in each output record"
     )
 
 

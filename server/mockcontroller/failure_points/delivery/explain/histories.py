@@ -104,7 +104,7 @@ class _Tracer:
         return self._describe_unexplained(commit, source)
 
     def _describe_unexplained(self, commit: Commit | None, source: str) -> History:
-        """Return what is known about an input that was fetched once, and that no failure has met."""
+        """Return what is known about an input that was fetched once, and whose loss no failure explains."""
         has_visible_writes = source in self._ledger.logs and self._indexes[source].has_link
         fact = "the input was fetched" + ("" if commit is None else " and committed")
         fact += ", but no write was sent for it" if has_visible_writes else ", but its output is not stored"
@@ -156,7 +156,7 @@ class _Tracer:
         """Return the history of a committed input, if a failure or an interruption explains its missing output."""
         faults = self._ledger.faults
         if any(write.state is WriteState.UNCOMMITTED for write in writes) and commit.point.api == "OffsetCommit":
-            fact = "offsets are committed outside the transaction, before that has ended"
+            fact = "offsets are committed outside the transaction, which was never committed"
             return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, "send the offsets with the transaction")
         if failed := [write for write in writes if 0 < write.end_time <= commit.time]:
             return self._explain_commit_after_failure(commit, "its write", failed[0].end_time)

@@ -56,7 +56,7 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
         text = "the inputs were grouped into other records than without faults, so only their ids were checked"
         yield Remark(text, f"make sure that this one is right: {shorten(findings.uncompared[0])}")
     if findings.unchecked_requests and not verdict.is_wrong:
-        text = "requests with new texts were not checked, since the API may have stored their inputs or ids before"
+        text = "requests with new texts were taken for replays, or for usual requests with other ids from the API"
         yield Remark(text, f"make sure that this one is right: {shorten(findings.unchecked_requests[0])}")
     if only_retries_bad_records(ledger, findings.fates):
         yield Remark("the service delivered all other records, but did not come to rest, as in an endless retry")

@@ -12,7 +12,6 @@ from itertools import filterfalse
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.model.http_records import name_route
-from mockcontroller.failure_points.delivery.model.output import mask_numbers
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.input_index import InputIndex
@@ -26,7 +25,7 @@ def allow_for_replays(
     """Return the comparison without the unexpected requests that the state of the API explains.
 
     A further request for a delivered input is a duplicate, whatever its text. Only a DELETE is not, since it may undo
-    the delivery. The result lists all those texts as ``unchecked_requests``.
+    the delivery. The result lists the new texts that pass as ``unchecked_requests``.
     """
     renumbered = list(filter(_has_other_api_id, comparison.changes))
     changes = list(filterfalse(_has_other_api_id, comparison.changes))
@@ -40,7 +39,7 @@ def allow_for_replays(
     texts = {
         entry.text
         for entry in actual
-        if not (entry.key or b"").startswith(b"DELETE ")
+        if not is_deletion(entry)
         if index.find_ids(entry) <= delivered_ids and (index.find_ids(entry) or not lacks_untraced)
     }
     texts.difference_update(entry.text for entry in replacements)
@@ -53,12 +52,15 @@ def allow_for_replays(
     )
 
 
+def is_deletion(request: Entry) -> bool:
+    """Return whether a request to ``--output-http`` has the method DELETE."""
+    return (request.key or b"").startswith(b"DELETE ")
+
+
 def _has_other_api_id(change: Change) -> bool:
-    """Return whether a request differs only in the ids of its path, or else in numbers if it has no input's id."""
+    """Return whether a request differs only in the ids of its path. A changed number in a body may be a wrong total."""
     if not change.is_replacement:
         return False
-    if not change.has_id:
-        return mask_numbers(change.actual.text) == mask_numbers(change.usual.text)
     keys = [entry.key or b"" for entry in (change.actual, change.usual)]
     has_same_query = len({key.partition(b"?")[2] for key in keys}) == 1
     return change.actual.value == change.usual.value and has_same_query and len(set(map(name_route, keys))) == 1

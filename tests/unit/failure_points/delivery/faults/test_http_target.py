@@ -156,7 +156,7 @@ def judge_requests(usual_paths, paths):
     """Return the outcome and the remarks of a run that has created each invoice, and then sent these requests."""
 
     def build_requests(keys):
-        further = [Entry(key, key.encode(), b"{}") for key in keys]
+        further = [Entry(text, *(part.encode() for part in text.partition(" with ")[::2])) for text in keys]
         return [*build_entries(POSTS, key=b"POST /invoices"), *further]
 
     fields = {"inputs": IDS, "prints": True, "outputs": Outputs(has_http=True)}
@@ -173,6 +173,7 @@ def judge_requests(usual_paths, paths):
         ([], ["PATCH /invoices/A7001"], "duplicated", "PATCH /invoices/A7001"),
         (["POST /invoices/1/send"], ["POST /invoices/2/send"], "same", "POST /invoices/2/send"),
         (["POST /invoices/1/send"], ["POST /invoices/1/void"], "unexpected", ""),
+        (["POST /totals with 125"], ["POST /totals with 0"], "unexpected", ""),
     ],
 )
 def test_request_that_passes_with_a_new_text_is_quoted(usual_paths, paths, outcome, quoted):

@@ -62,7 +62,10 @@ class HttpApi(Endpoint):
         return response
 
     async def _respond(self, request: h11.Request, body: bytes, records: Sequence[Record]) -> Response:
-        """Return the response, and store the records at a success. Raises ``trio.BrokenResourceError`` without one."""
+        """Return the response, and store the records if its status is 2xx.
+
+        Raises ``trio.BrokenResourceError`` if the target sends no response.
+        """
         target = self.port.dependency.target
         if target is None:
             self._record_response(request, _EMPTY_OBJECT, records)
