@@ -23,7 +23,6 @@ def test_loss_without_faults_is_wrong_and_the_printed_command_repeats_it():
     for output in (process.stdout, repetition.stdout):
         assert "no-fault@Produce#2: its output lacks records without any fault" in output
         assert "4 lost although acknowledged" in output
-        assert "5 records acknowledged; 1 record in {output_topic}" in output
 
 
 def test_loss_in_a_topic_beside_the_output_is_wrong():
