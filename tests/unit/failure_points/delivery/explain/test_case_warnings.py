@@ -3,6 +3,7 @@
 from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.case_warnings import CaseWarnings
+from mockcontroller.failure_points.delivery.explain.progress import describe_progress
 from mockcontroller.failure_points.delivery.explain.remarks import Remark
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.ledger import Commit
@@ -45,6 +46,16 @@ def test_offset_that_moves_backwards_is_named():
 
 def test_offset_that_catches_up_or_belongs_to_another_group_is_not_named():
     assert list_details(("billing", 3), ("billing", 2), ("billing", 3), ("audit", 1)) == ""
+
+
+def test_progress_of_an_unfinished_run_names_a_partition_that_was_never_fetched():
+    run = build_run("a", inputs="ab", committed_count=1)
+    run.logs[INPUT_TOPIC].entries.extend(build_entries("cd", partition=1))
+
+    counts, partitions = describe_progress(run)
+
+    assert ("fetched 2 of 4" in counts, "committed 1" in counts) == (True, True)
+    assert partitions.endswith(f"{INPUT_TOPIC}-1")
 
 
 def test_separator_that_gives_all_inputs_one_key_is_named():
