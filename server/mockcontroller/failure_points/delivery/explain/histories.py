@@ -118,9 +118,11 @@ class _Tracer:
 
     def _find_last_stage(self, origin: Input, source: str) -> Input:
         """Return the input, or else its record in a topic between two stages, since the first stage has not lost it."""
+        # A restart also fetches a changelog, but commits nothing there.
+        consumed_topics = {commit.topic for commit in self._ledger.commits}
         stages = [
             (write.time, Input(topic, entry))
-            for topic in self._ledger.fetched.keys() - {source, origin.topic}
+            for topic in consumed_topics - {source, origin.topic}
             for write, entry in self._writes[topic, origin]
             if write.state is WriteState.ACKNOWLEDGED
         ]

@@ -141,6 +141,15 @@ def test_loss_in_a_second_stage_has_the_history_of_that_stage():
     assert history.kind is HistoryKind.COMMITTED_AFTER_FAILURE
 
 
+def test_changelog_that_a_restart_fetches_is_no_second_stage():
+    state = {"topics": {"changelog": IDS}, "fetched": {**USUAL.fetched, "changelog": [(0, 0), (0, 1), (0, 2)]}}
+    events = [fetch(1), commit(2), fetch(11, "changelog")]
+
+    history = trace(build_loss([CRASHED, RELAY], events, **state), build_run(IDS, inputs=IDS, **state))
+
+    assert history.kind is HistoryKind.COMMITTED_BEFORE_WRITE
+
+
 def test_inputs_with_several_outputs_are_counted_and_named():
     orders = [f'{{"note": "{"x" * 200}", "id": "{each}"}}' for each in IDS]
     records = [f"{'x' * 200} {side} {each}" for each in IDS for side in ("debit", "credit")]
