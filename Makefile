@@ -8,6 +8,7 @@ MIN     := 3.11
 LISTEN  ?= 127.0.0.1:9093
 SERVE   ?= --listen $(LISTEN) --register 9990=4.0
 TESTS   ?=
+PART    := 1/1
 BENCH   ?=
 FIGURES ?= build/bench.json
 PEERS   := $(VENV)/bench-peers
@@ -135,9 +136,9 @@ test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argpar
 
 test-nightly: workflows sanitize test-extended upgrade-properties ## the second tier: workflows, sanitize, test-extended, and the properties of upgrades on a new seed
 
-test-extended: kerberos ## run all tests that make test omits: real nodes, other languages, docs, and the codec without its C extension
-	$(BIN)/pytest $(SHARED) -m extended
-	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) $(CODEC)
+test-extended: kerberos ## run all tests that make test omits: real nodes, other languages, docs, and the codec without its C extension (PART=2/5 runs the second of five parts)
+	$(BIN)/pytest $(SHARED) --part $(PART) -m extended
+	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) --part $(PART) $(CODEC)
 
 lint: setup ## ruff, mypy, import layers, drift of generated files
 	$(BIN)/ruff check

@@ -1,6 +1,6 @@
 name: Release
 
-# A tag such as v0.9.0 publishes that version. docs/dev/building.md says what this needs, and that it never ran so far.
+# A tag such as v0.9.0 publishes that version, once the first tier has passed. docs/dev/building.md says what this needs.
 on:
   push:
     tags: ["v*"]
@@ -11,6 +11,13 @@ concurrency:
   group: release
 
 jobs:
+  first-tier:
+    name: Tests
+    permissions:
+      contents: read
+    # actionlint rejects the newer syntax that zizmor asks for.
+    uses: ./.github/workflows/tests.yml # zizmor: ignore[self-repository]
+
   build:
     name: Build
     runs-on: ubuntu-24.04
@@ -33,7 +40,7 @@ jobs:
 
   publish:
     name: Publish
-    needs: build
+    needs: [first-tier, build]
     runs-on: ubuntu-24.04
     environment: pypi
     permissions:

@@ -1,21 +1,25 @@
 name: Tests
 
-# Both tiers of CONTRIBUTING.md, every night.
+# The first tier of CONTRIBUTING.md. The release workflow calls this one for a tag.
 on:
-  schedule:
-    - cron: "17 2 * * *"
-  workflow_dispatch:
+  push:
+    branches: ["**"]
+  pull_request:
+  workflow_call:
 
 permissions: {}
 
+# The group has the commit, so that a later push does not cancel the run of an earlier one.
 concurrency:
-  group: tests
+  group: tests-${{ github.workflow }}-${{ github.ref }}-${{ github.sha }}
 
 jobs:
-  tests:
-    name: Both tiers
+  first-tier:
+    name: First tier
     runs-on: ubuntu-24.04
-    timeout-minutes: 360
+    timeout-minutes: 90
+    permissions:
+      contents: read
     container:
       # The tests are to run on the Python that Debian 12 ships today, so the image has no digest.
       image: debian:12 # zizmor: ignore[unpinned-images]
@@ -29,8 +33,4 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
-      - name: First tier
-        run: .ci/run
-      - name: Second tier
-        if: ${{ !cancelled() }}
-        run: make --keep-going test-nightly
+      - run: .ci/run
