@@ -51,7 +51,7 @@ def _run_check(check: Check, facts: ClusterFacts, *, description: str) -> tuple[
 def _is_warned_of_instead(blocked: Assessment, assessment: Assessment) -> bool:
     """Return whether a stop was blocked only by the voter lists of brokers, of which a warning now names each.
 
-    This is the one limit of the property: ``ok-to-stop`` also serves an operator who reaches only the controllers.
+    This is a limit of the property: ``ok-to-stop`` also serves an operator who reaches only the controllers.
     """
     warned_ids = {
         node_id
@@ -64,6 +64,23 @@ def _is_warned_of_instead(blocked: Assessment, assessment: Assessment) -> bool:
         finding.is_from(successors_are_listed) and warned_ids.issuperset(finding.node_ids)
         for finding in blocked.blockers
     )
+
+
+def _needs_only_unseen_observers(blocked: Assessment, assessment: Assessment) -> bool:
+    """Return whether ``health`` was blocked only by controllers that are no voters, and are no longer seen running.
+
+    This is a limit of the property: such a controller need not run, so ``health`` also passes if it is stopped.
+    """
+    facts = assessment.situation.facts
+    observer_ids = facts.controllers.keys() - facts.brokers.keys() - assessment.situation.voter_ids
+    unseen_ids = {node_id for node_id in observer_ids if facts.controllers[node_id].running == HIDDEN}
+    is_health = blocked.situation.health is not None
+    return is_health and all(
+        finding.node_ids and unseen_ids.issuperset(finding.node_ids) for finding in blocked.blockers
+    )
+
+
+_LIMITS = (_is_warned_of_instead, _needs_only_unseen_observers)
 
 
 def _verify_still_blocked(report: Json, *, description: str) -> None:
@@ -92,5 +109,5 @@ async def verify_hidden_facts(spec: ClusterSpec, rng: random.Random, counts: Cou
             if assessments[name].outcome != "blocked":
                 continue
             counts[f"a blocked report without a fact: {report['outcome']}"] += 1
-            if report["blocked"] or not _is_warned_of_instead(assessments[name], check(fewer_facts)):
+            if report["blocked"] or not any(applies(assessments[name], check(fewer_facts)) for applies in _LIMITS):
                 _verify_still_blocked(report, description=f"{description}:\n{text}")
