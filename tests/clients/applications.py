@@ -19,7 +19,7 @@ from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.kraft.binaries.java import find_java
 from tests.clients.installation import (
     DRIVERS_DIRECTORY,
-    install_node_package,
+    install_node_requirements,
     install_python_packages,
     read_pinned_version,
 )
@@ -46,6 +46,11 @@ class Library(NamedTuple):
     language: Literal["Python", "Java", "Go", "Node"]
     manifest: str = ""
     """For Go, a module file in ``programs`` that replaces ``go.mod``, since that can pin only one version."""
+
+    @property
+    def go_options(self) -> list[str]:
+        """The options of ``go build`` that select this version."""
+        return [f"-modfile={DRIVERS_DIRECTORY / self.manifest}"] if self.manifest else []
 
 
 JAVA = Library("Java", NEWEST, "Java")
@@ -161,12 +166,11 @@ def _compile_java(classes: Sequence[str], version: str, target: Path) -> None:
 def _compile_go(packages: Sequence[str], library: Library, target: Path) -> None:
     target.mkdir(parents=True, exist_ok=True)
     paths = [f"./delivery/{package}" for package in packages]
-    options = [f"-modfile={DRIVERS_DIRECTORY / library.manifest}"] if library.manifest else []
-    subprocess.run(["go", "build", *options, "-o", target, *paths], cwd=DRIVERS_DIRECTORY / "go", check=True)
+    subprocess.run(["go", "build", *library.go_options, "-o", target, *paths], cwd=DRIVERS_DIRECTORY / "go", check=True)
 
 
 def _install_node_programs(files: Sequence[str], library: Library, target: Path, node: Path) -> None:
-    install_node_package(target, library.name, library.version, node)
+    install_node_requirements(target, [f"{library.name}@{library.version}"], node)
     # Node resolves packages next to the program, so each version needs a copy.
     for name in files:
         shutil.copyfile(_SOURCES_DIRECTORY / name, target / name)

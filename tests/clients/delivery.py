@@ -22,6 +22,8 @@ from tests.clients.selection import parse_selection
 
 MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
 SETUP_ERROR_EXIT_CODE = 2
+DIRECTORY = Path("build/delivery")
+"""The default directory for programs and results."""
 
 EXPECTED_OUTCOMES = {
     "kafka-python-2-unchecked": {"lost"},
@@ -97,7 +99,8 @@ def _check_application(application: Application, directory: Path) -> Iterator[st
     yield from list_surprises(trial)
 
 
-def _load_trials(directory: Path) -> Sequence[Trial]:
+def load_trials(directory: Path) -> Sequence[Trial]:
+    """Return the stored trials."""
     paths = [directory / f"{application.name}.json" for application in APPLICATIONS]
     return [Trial(**json.loads(path.read_text("utf-8"))) for path in paths if path.exists()]
 
@@ -105,7 +108,7 @@ def _load_trials(directory: Path) -> Sequence[Trial]:
 def main() -> None:
     """Run the selected applications. The page is updated once the directory has a result for each of them."""
     parser = argparse.ArgumentParser(prog="python -m tests.clients.delivery", description=__doc__)
-    options, applications = parse_selection(parser, Path("build/delivery"), APPLICATIONS)
+    options, applications = parse_selection(parser, DIRECTORY, APPLICATIONS)
     directory = options.directory
     install_applications(directory, applications)
 
@@ -113,7 +116,7 @@ def main() -> None:
     for application in applications:
         surprises += run_part(application.name, _check_application, application, directory)
 
-    trials = _load_trials(directory)
+    trials = load_trials(directory)
     if len(trials) == len(APPLICATIONS):
         update_page(trials)
     if surprises:

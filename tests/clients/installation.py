@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import shutil
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
@@ -36,21 +37,29 @@ def install_python_packages(directory: Path, requirements: Sequence[str]) -> Non
         subprocess.run([*pip, "--target", str(directory), *requirements], check=True)
 
 
-def install_node_packages(directory: Path, node: Path | None = None) -> None:
+def install_node_packages(
+    directory: Path, node: Path | None = None, variables: Mapping[str, str] | None = None
+) -> None:
     """Install the dependencies of a directory's ``package.json``, with that ``node`` or the one on ``PATH``."""
-    environment = dict(os.environ)
+    environment = {**os.environ, **(variables or {})}
     if node is not None:
         environment["PATH"] = os.pathsep.join([str(node.parent), *os.get_exec_path()])
+    # npm would otherwise download the headers of Node.js to compile an addon.
+    prefix = Path(node or shutil.which("node") or "node").resolve().parent.parent
+    if (prefix / "include/node").is_dir():
+        environment.setdefault("npm_config_nodedir", str(prefix))
     command = ["npm", "install", "--no-audit", "--no-fund", "--no-package-lock", "--loglevel", "error"]
     subprocess.run(command, cwd=directory, env=environment, check=True)
 
 
-def install_node_package(directory: Path, name: str, version: str, node: Path | None = None) -> None:
-    """Install one package in a directory's ``node_modules``."""
+def install_node_requirements(
+    directory: Path, requirements: Sequence[str], node: Path | None = None, variables: Mapping[str, str] | None = None
+) -> None:
+    """Install packages, each given as NAME@VERSION, in a directory's ``node_modules``."""
     directory.mkdir(parents=True, exist_ok=True)
-    manifest = {"private": True, "dependencies": {name: version}}
+    manifest = {"private": True, "dependencies": dict(requirement.rsplit("@", 1) for requirement in requirements)}
     (directory / "package.json").write_text(json.dumps(manifest), "utf-8")
-    install_node_packages(directory, node)
+    install_node_packages(directory, node, variables)
 
 
 def install(directory: Path) -> Mapping[str, str]:

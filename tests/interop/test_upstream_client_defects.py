@@ -8,13 +8,14 @@ import pytest
 
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
-from tests.clients.public_bugs.catalog import BUGS
 from tests.clients.services.catalog import SERVICES
 from tests.interop.real_kafka import RealCombined
 from tests.programs import require_program
 
 DOCUMENTED_RELEASE = "4.4.0"
 PROPERTIES = {**OF_ONE_BROKER, "max.incremental.fetch.session.cache.slots": "0"}
+# Faust cannot import aiokafka 0.15, and with 0.12 it sends a version of CreateTopics that Kafka 4 lacks.
+FAUST_PACKAGES = ["faust-streaming==0.15.3", "aiokafka==0.13.0"]
 
 
 @pytest.fixture(scope="module")
@@ -32,10 +33,10 @@ def run_program(*command, environment=None):
     return result.stdout.splitlines()
 
 
-def run_with_packages(program, node, service, directory):
-    """Return the lines that a reproduction prints with the Python packages of a service."""
+def run_with_packages(program, node, requirements, directory):
+    """Return the lines that a reproduction prints with those Python packages."""
     packages = directory / "packages"
-    install_python_packages(packages, service.program.packages)
+    install_python_packages(packages, requirements)
     command = [sys.executable, program, "--bootstrap-server", node.bootstrap_server]
     return run_program(*command, environment={**os.environ, "PYTHONPATH": str(packages)})
 
@@ -54,15 +55,13 @@ def test_confluent_kafka_stalls_after_a_rejected_offset_fetch(node):
 def test_bytewax_succeeds_despite_a_rejected_write(node, tmp_path):
     (service,) = (service for service in SERVICES if service.name == "bytewax")
 
-    lines = run_with_packages("bytewax_rejected_write.py", node, service, tmp_path)
+    lines = run_with_packages("bytewax_rejected_write.py", node, service.program.packages, tmp_path)
 
     assert lines == ["the dataflow has succeeded, and stored 2 of 3 records"]
 
 
 def test_faust_commits_past_unacknowledged_first_records_and_a_single_later_one(node, tmp_path):
-    (bug,) = (bug for bug in BUGS if bug.name == "faust-315")
-
-    lines = run_with_packages("faust_skipped_record.py", node, bug.services[0], tmp_path)
+    lines = run_with_packages("faust_skipped_record.py", node, FAUST_PACKAGES, tmp_path)
 
     assert lines == [
         "not acknowledged: [0, 1], committed offset: 4",

@@ -7,10 +7,9 @@ from __future__ import annotations
 
 import argparse
 import shlex
-from pathlib import Path
 
 from scripts.long_forms.parts import run_part
-from tests.clients.dependencies.catalog import CA_FILE, DATABASE_PORT, SCENARIOS, Scenario
+from tests.clients.dependencies.catalog import CA_FILE, DATABASE_PORT, DIRECTORY, SCENARIOS, Scenario
 from tests.clients.dependencies.checks import check_scenario
 from tests.clients.selection import parse_selection
 from tests.clients.services.installation import Installation
@@ -31,7 +30,7 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Scenario]]:
         "--print", action="store_true", help=f"only print the shell commands; replace {DATABASE_PORT} and {CA_FILE}"
     )
     modes.add_argument("--install", action="store_true", help="only install the services")
-    options, scenarios = parse_selection(parser, Path("build/dependencies"), SCENARIOS)
+    options, scenarios = parse_selection(parser, DIRECTORY, SCENARIOS)
     if options.repeats < 0:
         parser.error("--repeats: must be at least 0")
     return options, scenarios

@@ -6,6 +6,7 @@ import shlex
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
+from pathlib import Path
 from typing import NamedTuple
 
 from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, JAVA, Library
@@ -20,6 +21,8 @@ from tests.clients.databases import (
 from tests.clients.installation import DRIVERS_DIRECTORY
 from tests.clients.services.catalog import CONFLUENT_PACKAGE, JAVA_LOGGER, STREAMS, Program, Service
 
+DIRECTORY = Path("build/dependencies")
+"""The default directory for programs and results."""
 DATABASE_PORT = "{database_port}"
 """In a program's options, the port of the database itself."""
 CA_FILE = "{ca_file}"

@@ -1,1 +1,1 @@
-"""How many of ten publicly reported bugs the default cases of ``every-fault --service`` find."""
+"""How many publicly reported bugs the default cases of ``every-fault --service`` find."""

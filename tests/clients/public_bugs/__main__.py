@@ -1,17 +1,19 @@
-"""Runs ``every-fault --service`` with both variants of each bug, and writes ``docs/reference/public-bugs.md``.
+"""Runs both variants of each bug on plain Kafka and under ``every-fault``. Writes ``docs/reference/public-bugs.md``.
 
-A known miss is no failure. This fails if a result differs from its review in ``reviews.py``.
-The ports 9092, 15432 and 18081 must be free.
+A known miss is no failure. The run fails if a bug does not reproduce, or if a result differs from its review in
+``reviews.py``. The ports 9092, 15432, 18080 and 18081 must be free.
 """
 
 from __future__ import annotations
 
 import argparse
+from collections.abc import Sequence
 from pathlib import Path
 
 from scripts.long_forms.parts import run_part
 from tests.clients.public_bugs.catalog import BUGS, Bug
 from tests.clients.public_bugs.page import update_page
+from tests.clients.public_bugs.reproductions import reproduce
 from tests.clients.public_bugs.results import load_result
 from tests.clients.public_bugs.trials import run_trial
 from tests.clients.selection import parse_selection
@@ -19,39 +21,57 @@ from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
 
 
-def _run_variant(bug: Bug, service: Service, directory: Path) -> list[str]:
-    """Store its run, and return no problem, since only the runs of both variants give a result."""
+def _parse_arguments() -> tuple[argparse.Namespace, list[Service]]:
+    parser = argparse.ArgumentParser(prog="python -m tests.clients.public_bugs", description=__doc__)
+    modes = parser.add_mutually_exclusive_group()
+    modes.add_argument("--install", action="store_true", help="only install the services")
+    modes.add_argument("--reproduce", action="store_true", help="only run the services on plain Kafka")
+    modes.add_argument("--trials", action="store_true", help="only run the services under every-fault")
+    modes.add_argument("--page", action="store_true", help="only write the page, from the stored runs")
+    all_services = [service for bug in BUGS for service in bug.services]
+    options, services = parse_selection(parser, Path("build/public-bugs"), all_services)
+    return options, [] if options.page else services
+
+
+def _run_on_plain_kafka(bug: Bug, installation: Installation) -> list[str]:
+    """Store the variant's result. Return no problem, since only both variants together give a result."""
+    print(f"{installation.service.name}: delivers {reproduce(bug, installation)} on plain Kafka", flush=True)
+    return []
+
+
+def _run_under_faults(bug: Bug, service: Service, directory: Path) -> list[str]:
+    """Store the variant's trial. Return no problem, since only both variants together give a result."""
     print(f"{service.name}: {run_trial(bug, service, directory).summarize()}", flush=True)
     return []
 
 
+def _run_variants(services: Sequence[Service], options: argparse.Namespace) -> None:
+    variants = [(bug, service) for bug in BUGS for service in bug.services if service in services]
+    for bug, service in variants:
+        if not options.trials:
+            installation = Installation(service, options.directory)
+            run_part(f"the reproduction of {service.name}", _run_on_plain_kafka, bug, installation)
+        if not options.reproduce:
+            run_part(f"the trial of {service.name}", _run_under_faults, bug, service, options.directory)
+
+
 def main() -> None:
-    """Install and judge the selected services, and update the page."""
-    parser = argparse.ArgumentParser(prog="python -m tests.clients.public_bugs", description=__doc__)
-    modes = parser.add_mutually_exclusive_group()
-    modes.add_argument("--install", action="store_true", help="only install the services")
-    modes.add_argument("--page", action="store_true", help="only write the page, from the stored runs")
-    all_services = [service for bug in BUGS for service in bug.services]
-    options, services = parse_selection(parser, Path("build/public-bugs"), all_services)
-    if options.page:
-        services = []
+    """Install and run the selected services, and update the page."""
+    options, services = _parse_arguments()
     for service in services:
         Installation(service, options.directory).update()
     if options.install:
         return
 
-    for bug in BUGS:
-        for service in bug.services:
-            if service in services:
-                run_part(f"the run of {service.name}", _run_variant, bug, service, options.directory)
+    _run_variants(services, options)
     results = [result for bug in BUGS if (result := load_result(bug, options.directory))]
+    if surprises := [f"{result.bug.name}: {line}" for result in results for line in result.list_surprises()]:
+        # The page would count a result that nobody has explained.
+        raise SystemExit("\n".join(surprises))
     if len(results) == len(BUGS):
         update_page(results)
     else:
-        print("the page is unchanged, since it needs a run of each faulty service")
-    surprises = [f"{result.bug.name}: {line}" for result in results for line in result.list_surprises()]
-    if surprises:
-        raise SystemExit("\n".join(surprises))
+        print("the page is unchanged, since it needs a reproduction and a trial of each service")
 
 
 if __name__ == "__main__":

@@ -1,35 +1,106 @@
-"""Writes the score and the table of ``docs/reference/public-bugs.md``."""
+"""Writes ``docs/reference/public-bugs.md``."""
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+import re
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 
 from scripts.pages import render_table
 from tests.clients.delivery_page import format_case
+from tests.clients.public_bugs.accusations import Accusations, count_accusations
+from tests.clients.public_bugs.catalog import KNOWN_BUGS, UNSEEN_BUGS
+from tests.clients.public_bugs.plain_kafka.deployment import STALL_SECONDS
+from tests.clients.public_bugs.reproductions import MAX_ATTEMPTS
 from tests.clients.public_bugs.results import Result
+from tests.clients.public_bugs.trials import OPTIONS
 from tests.clients.services.runs import Run
 from tests.clients.tables import replace_generated_text
+from tests.releases import NEWEST
 
-_PAGE_PATH = Path(__file__).parents[3] / "docs/reference/public-bugs.md"
-_TITLES = ("Report", "From", "Bug in", "Trigger", "Result", "Faulty variant", "Repair", "Repaired variant")
+PAGE_PATH = Path(__file__).parents[3] / "docs/reference/public-bugs.md"
+
+_BUG_TITLES = ("Report", "Bug in", "Trigger and cause", "On plain Kafka", "Result", "Repair", "Repaired variant")
+_ACCUSATION_TITLES = ("Configurations", "Long form", "Correct", "Accused")
+_ACCUSATION_ROW = re.compile(r"^\|.*\| `([a-z-]+-test)` \| (\d+) \| (.*) \|$", re.MULTILINE)
+_CONFIGURATIONS = {
+    "delivery-test": "[Producers and relays](delivery.md#results-of-common-clients)",
+    "services-test": "[Services on common frameworks](services.md#results-of-common-frameworks)",
+    "dependencies-test": "Services with a database, an API or callers",
+    "public-bugs-test": "The repaired variants above",
+}
+
+_TEXT = """\
+- **Known bugs that are found: {known_score}.** These bugs were known when the cases were designed, so they flatter the tool.
+- **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.
+- **Correct configurations that are accused: {accusation_score}.**
+
+The figures are those of the default cases of [`every-fault`](services.md). The samples are small, and not random.
+
+## Unseen bugs
+
+Models searched public issue trackers for symptoms such as "messages lost" and "consumer stuck", without knowing the cases.
+They kept the first bugs that they could reproduce. The list was fixed before `every-fault` ran on any of them.
+
+{unseen_bugs}
+## Known bugs
+
+{known_bugs}
+## Correct configurations
+
+A configuration is accused if any of its runs has a wrong case or no verdict. A risk is no accusation.
+Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
+The [occasional hang of Java's transactional producer](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer) is not counted,
+since it reproduces without this project's code.
+
+{accusations}
+## Method
+
+Models read the reports, wrote the services and labelled the causes. A bug with a version is in that unmodified released package.
+For the other bugs, our program imitates the reported mistake. No program contains its trigger.
+
+A bug is listed only if it reproduces, and has a repair. For that, a script applies the trigger to each variant on a plain Kafka {release} node,
+and waits until no invoice has come for {stall_seconds} seconds. The faulty variant must lack invoices in one of {attempts} attempts, and the repaired variant must deliver all.
+
+Each variant then has one trial, with 20 orders and `{options}`.
+A bug is found if the faulty variant has a wrong case with the reported cause, and the repaired variant has none. A risk alone does not count.
+
+`make long NAME=public-bugs-test` repeats both steps for `tests/clients/public_bugs/catalog.py`.
+It also counts the accusations in the runs that the other long forms have stored.
+"""  # noqa: E501
 
 
 def update_page(results: Sequence[Result]) -> None:
-    """Replace the generated part of the page."""
-    packages = [result for result in results if result.bug.kind == "package"]
-    searched = [result for result in results if result.bug.origin == "search"]
-    score = (
-        f"**The default cases find {_format_score(results)}:** {_format_score(packages)} in released packages,"
-        f" and {_format_score(searched)} from the search.\n"
+    """Replace the generated part of the page. A long form without stored runs keeps its row, since it takes hours."""
+    known = [result for result in results if result.bug in KNOWN_BUGS]
+    unseen = [result for result in results if result.bug in UNSEEN_BUGS]
+    earlier_accusations = _read_accusations()
+    accusations = {form: count or earlier_accusations[form] for form, count in count_accusations(results).items()}
+    accused_count = sum(len(count.accused_names) for count in accusations.values())
+    correct_count = sum(count.correct_count for count in accusations.values())
+    text = _TEXT.format(
+        known_score=_format_score(known),
+        unseen_score=_format_score(unseen),
+        accusation_score=f"{accused_count} of {correct_count}",
+        known_bugs=_format_bugs(known),
+        unseen_bugs=_format_bugs(unseen),
+        accusations=_format_accusations(accusations),
+        release=NEWEST,
+        stall_seconds=STALL_SECONDS,
+        attempts=MAX_ATTEMPTS,
+        options=" ".join(OPTIONS),
     )
-    table = render_table(_TITLES, map(_format_row, results))
-    notes = "".join(f"- **{result.bug.name}:** {result.review.note}\n" for result in results if result.review.note)
-    replace_generated_text(_PAGE_PATH, "public-bugs-test", f"{score}\n{table}\n{notes}")
+    replace_generated_text(PAGE_PATH, "public-bugs-test", text)
 
 
 def _format_score(results: Sequence[Result]) -> str:
     return f"{sum(result.is_found for result in results)} of {len(results)}"
+
+
+def _format_bugs(results: Sequence[Result]) -> str:
+    table = render_table(_BUG_TITLES, map(_format_row, results))
+    notes = "".join(f"- **{result.bug.name}:** {result.review.note}\n" for result in results if result.review.note)
+    return f"{table}\n{notes}" if notes else table
 
 
 def _format_row(result: Result) -> Sequence[str]:
@@ -37,29 +108,31 @@ def _format_row(result: Result) -> Sequence[str]:
     library = bug.faulty.program.framework
     return (
         f"[{bug.name}]({bug.url})",
-        bug.origin,
         f"{library.name} {library.version}" if bug.kind == "package" else f"our program, on {library.name}",
         f"{bug.trigger}. {bug.cause}.",
-        _format_verdict(result),
-        _format_run(result.faulty_run),
+        f"delivers {result.faulty.delivery}",
+        f"{'**found**' if result.is_found else 'missed'}: {_format_run(result.faulty.run)}",
         bug.repair,
-        _format_run(result.repaired_run),
+        _format_run(result.repaired.run),
     )
 
 
-def _format_verdict(result: Result) -> str:
-    if result.is_found:
-        return "**found**"
-    if result.is_revealed:
-        return "not counted"
-    return "missed" if result.review.reproduces else "did not reproduce"
-
-
-def _format_run(run: Run | None) -> str:
-    if run is None:
-        return "not run"
+def _format_run(run: Run) -> str:
     if not run.has_verdict:
         return "no verdict"
     wrong_cases = ", ".join(f"{case['outcome']} at `{format_case(case)}`" for case in run.wrong_cases)
     risks = [f"risk `{code}`" for code in run.risk_codes]
-    return "; ".join([wrong_cases or f"none of {len(run.cases)} wrong", *risks])
+    return "; ".join([wrong_cases or f"passes {len(run.cases)} cases", *risks])
+
+
+def _format_accusations(accusations: Mapping[str, Accusations]) -> str:
+    rows = []
+    for form, count in accusations.items():
+        names = ", ".join(f"`{name}`" for name in count.accused_names)
+        rows.append((_CONFIGURATIONS[form], f"`{form}`", str(count.correct_count), names or "none"))
+    return render_table(_ACCUSATION_TITLES, rows)
+
+
+def _read_accusations() -> Mapping[str, Accusations]:
+    rows = _ACCUSATION_ROW.findall(PAGE_PATH.read_text("utf-8"))
+    return {form: Accusations(int(count), re.findall(r"`(.+?)`", names)) for form, count, names in rows}

@@ -8,11 +8,10 @@ from __future__ import annotations
 import argparse
 import shlex
 from collections.abc import Iterator
-from pathlib import Path
 
 from scripts.long_forms.parts import run_part
 from tests.clients.selection import parse_selection
-from tests.clients.services.catalog import SERVICES
+from tests.clients.services.catalog import DIRECTORY, SERVICES
 from tests.clients.services.installation import Installation
 from tests.clients.services.instances import INSTANCE_OPTIONS, list_instance_surprises, run_two_instances
 from tests.clients.services.page import update_page
@@ -29,7 +28,7 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Installation]]:
     modes = parser.add_mutually_exclusive_group()
     modes.add_argument("--print", action="store_true", help="only print the shell commands")
     modes.add_argument("--install", action="store_true", help="only install the services")
-    options, services = parse_selection(parser, Path("build/services"), SERVICES)
+    options, services = parse_selection(parser, DIRECTORY, SERVICES)
     if options.runs < 1:
         parser.error("--runs: must be at least 1")
     services = [service for service in services if options.slow or not service.is_slow]

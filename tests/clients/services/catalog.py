@@ -5,7 +5,9 @@ Each reads ``orders`` at ``localhost:9092`` until it is stopped. Its address, to
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from types import MappingProxyType
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
@@ -13,6 +15,8 @@ from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, Library
 from tests.clients.installation import read_pinned_version
 from tests.releases import NEWEST
 
+DIRECTORY = Path("build/services")
+"""The default directory for programs and results."""
 INSTALL_DIR = "{install_dir}"
 """In a program's arguments, the directory that has its files."""
 
@@ -24,7 +28,7 @@ class Program(NamedTuple):
     source: str
     """A file or a directory in ``programs``."""
     packages: Sequence[str] = ()
-    """Requirements of pip, or Maven coordinates. Node installs the framework alone, and Go follows ``go.mod``."""
+    """Requirements of pip, Maven coordinates, or the packages of npm besides the framework. Go follows ``go.mod``."""
     arguments: Sequence[str] = ()
     """For Java, they start with the JVM's options and the main class."""
     environment: Sequence[str] = ()
@@ -35,6 +39,8 @@ class Program(NamedTuple):
     """The Maven coordinates of a jar that replaces another version of it in `packages`. Its POM is not needed."""
     shares_partitions: bool = True
     """Whether two instances divide the input between them, as the members of a group do."""
+    install_environment: Mapping[str, str] = MappingProxyType({})
+    """Environment variables for npm."""
 
 
 class Service(NamedTuple):

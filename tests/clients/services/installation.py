@@ -14,11 +14,9 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from kafkaproto.kraft.binaries.java import find_java
-from tests.clients.installation import DRIVERS_DIRECTORY, install_node_package, install_python_packages
-from tests.clients.node_runtime import find_node, install_node
+from tests.clients.installation import DRIVERS_DIRECTORY, install_node_requirements, install_python_packages
 from tests.clients.services.catalog import INSTALL_DIR, Program, Service
 
-_NEW_NODE_FRAMEWORKS = ("@platformatic/kafka",)
 _COPY_DEPENDENCIES = "org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies"
 _COPY_JAR = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy"
 """Unlike 3.8.1, this version does not read the jar's POM."""
@@ -44,7 +42,6 @@ class Installation:
         self._source = DRIVERS_DIRECTORY / service.program.source
         self._packages = self.directory / "packages"
         self._build = self.directory / "build"
-        self._needs_new_node = service.program.framework.name in _NEW_NODE_FRAMEWORKS
 
     def update(self) -> None:
         """Install the packages and build the program, unless they are up to date."""
@@ -65,8 +62,7 @@ class Installation:
             case "Go":
                 launcher = [main_file]
             case "Node":
-                node = find_node(self.directory.parent) if self._needs_new_node else None
-                launcher = [str(node or "node"), main_file]
+                launcher = ["node", main_file]
         prefix = ["env", *environment] if environment else []
         arguments = [argument.replace(INSTALL_DIR, str(self._build)) for argument in self._program.arguments]
         return [*prefix, *launcher, *arguments, *self.service.arguments]
@@ -84,8 +80,8 @@ class Installation:
                 # The build downloads modules into Go's own cache.
                 self._packages.mkdir(parents=True)
             case "Node":
-                node = install_node(self.directory.parent) if self._needs_new_node else None
-                install_node_package(self._packages, framework.name.lower(), framework.version, node)
+                requirements = [f"{framework.name.lower()}@{framework.version}", *self._program.packages]
+                install_node_requirements(self._packages, requirements, variables=self._program.install_environment)
 
     def _build_program(self) -> None:
         self._build.mkdir()
@@ -98,7 +94,8 @@ class Installation:
                 paths = ["-cp", str(self._packages / "*"), "--processor-path", str(self._build)]
                 subprocess.run([javac, *paths, "-d", self._build, *sources], check=True)
             case "Go":
-                subprocess.run(["go", "build", "-o", self._build, "."], cwd=self._source, check=True)
+                options = self._program.framework.go_options
+                subprocess.run(["go", "build", *options, "-o", self._build, "."], cwd=self._source, check=True)
             case "Node":
                 (self._build / "node_modules").symlink_to("../packages/node_modules")
 

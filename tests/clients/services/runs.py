@@ -46,6 +46,11 @@ class Run(NamedTuple):
         return [case for case in self.cases if not case["right"]]
 
     @property
+    def passes(self) -> bool:
+        """Whether the service was judged in full, and has no wrong case."""
+        return self.has_verdict and not self.wrong_cases
+
+    @property
     def risk_codes(self) -> list[str]:
         """The risks of the service. That of the default input is left out, since it describes the trial."""
         return [risk["code"] for risk in self.report["risks"] if risk["code"] != RiskCode.DEFAULT_INPUT]

@@ -1,0 +1,34 @@
+"""Runs a variant of a bug on plain Kafka, and stores how many orders got an invoice."""
+
+from __future__ import annotations
+
+import json
+
+from tests.clients.public_bugs.catalog import Bug
+from tests.clients.public_bugs.plain_kafka.deployment import Delivery, deploy
+from tests.clients.services.installation import Installation
+
+MAX_ATTEMPTS = 3
+"""Some bugs are races, so a faulty variant that delivers everything gets another attempt."""
+_FILE_NAME = "plain-kafka.json"
+
+
+def reproduce(bug: Bug, installation: Installation) -> Delivery:
+    """Apply the bug's trigger to an installed variant, and replace the stored result."""
+    path = installation.directory / _FILE_NAME
+    path.unlink(missing_ok=True)
+    faulty_service, _ = bug.services
+    for _ in range(MAX_ATTEMPTS if installation.service == faulty_service else 1):
+        with deploy(installation.build_command()) as deployment:
+            bug.reproduce(deployment)
+            delivery = deployment.wait_for_invoices()
+        if not delivery.is_complete:
+            break
+    path.write_text(json.dumps(delivery._asdict()), "utf-8")
+    return delivery
+
+
+def load_delivery(installation: Installation) -> Delivery | None:
+    """Return the stored result of a variant, if there is one."""
+    path = installation.directory / _FILE_NAME
+    return Delivery(**json.loads(path.read_text("utf-8"))) if path.exists() else None
