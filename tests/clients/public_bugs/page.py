@@ -26,12 +26,12 @@ _ACCUSATION_ROW = re.compile(r"^\|.*\| `([a-z-]+-test)` \| (\d+) \| (.*) \|$", r
 _CONFIGURATIONS = {
     "delivery-test": "[Producers and relays](delivery.md#results-of-common-clients)",
     "services-test": "[Services on common frameworks](services.md#results-of-common-frameworks)",
-    "dependencies-test": "Services with a database, an API or callers",
+    "dependencies-test": "Services with a database, an API or callers; some get only selected cases",
     "public-bugs-test": "The repaired variants above",
 }
 
 _TEXT = """\
-- **Known bugs that are found: {known_score}.** These bugs were known when the cases were designed, so they flatter the tool.
+- **Known bugs that are found: {known_score}.** These bugs were known when the cases were designed, so this figure is too optimistic.
 - **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.
 - **Correct configurations that are accused: {accusation_score}.**
 
@@ -74,8 +74,8 @@ def update_page(results: Sequence[Result]) -> None:
     """Replace the generated part of the page. A long form without stored runs keeps its row, since it takes hours."""
     known = [result for result in results if result.bug in KNOWN_BUGS]
     unseen = [result for result in results if result.bug in UNSEEN_BUGS]
-    earlier_accusations = _read_accusations()
-    accusations = {form: count or earlier_accusations[form] for form, count in count_accusations(results).items()}
+    latest_accusations = {form: count for form, count in count_accusations(results).items() if count is not None}
+    accusations = {**_read_accusations(), **latest_accusations}
     accused_count = sum(len(count.accused_names) for count in accusations.values())
     correct_count = sum(count.correct_count for count in accusations.values())
     text = _TEXT.format(
@@ -122,14 +122,17 @@ def _format_run(run: Run) -> str:
         return "no verdict"
     wrong_cases = ", ".join(f"{case['outcome']} at `{format_case(case)}`" for case in run.wrong_cases)
     risks = [f"risk `{code}`" for code in run.risk_codes]
-    return "; ".join([wrong_cases or f"passes {len(run.cases)} cases", *risks])
+    return "; ".join([wrong_cases or f"none of {len(run.cases)} wrong", *risks])
 
 
 def _format_accusations(accusations: Mapping[str, Accusations]) -> str:
     rows = []
-    for form, count in accusations.items():
-        names = ", ".join(f"`{name}`" for name in count.accused_names)
-        rows.append((_CONFIGURATIONS[form], f"`{form}`", str(count.correct_count), names or "none"))
+    for form, configurations in _CONFIGURATIONS.items():
+        if count := accusations.get(form):
+            names = ", ".join(f"`{name}`" for name in count.accused_names)
+            rows.append((configurations, f"`{form}`", str(count.correct_count), names or "none"))
+        else:
+            rows.append((configurations, f"`{form}`", "not run", ""))
     return render_table(_ACCUSATION_TITLES, rows)
 
 

@@ -34,7 +34,8 @@ class Result(NamedTuple):
     @property
     def is_revealed(self) -> bool:
         """Whether the faulty service has a wrong case that is known to show the reported cause."""
-        return any(fnmatchcase(format_case(case), self.review.revealing_cases) for case in self.faulty.run.wrong_cases)
+        names = map(format_case, self.faulty.run.wrong_cases)
+        return any(fnmatchcase(name, pattern) for name in names for pattern in self.review.revealing_cases)
 
     @property
     def is_found(self) -> bool:
@@ -51,7 +52,8 @@ class Result(NamedTuple):
             yield "the faulty service has no verdict"
         elif not self.is_revealed and (self.review.revealing_cases or self.faulty.run.wrong_cases):
             names = ", ".join(map(format_case, self.faulty.run.wrong_cases))
-            yield f"expected the wrong case {self.review.revealing_cases or 'none'}, but got {names or 'none'}"
+            patterns = " or ".join(self.review.revealing_cases)
+            yield f"expected the wrong case {patterns or 'none'}, but got {names or 'none'}"
         if self.repaired.run.passes != self.review.repair_passes:
             yield f"unexpected result of the repaired service: {self.repaired.run.summarize()}"
 

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
 
 class Review(NamedTuple):
     """The explanation of a bug's runs. Cases are given as shell patterns of their names."""
 
-    revealing_cases: str = ""
+    revealing_cases: Sequence[str] = ()
     """The wrong cases of the faulty service that have the reported cause."""
     repair_passes: bool = True
     note: str = ""
@@ -17,16 +17,38 @@ class Review(NamedTuple):
 
 REVIEWS: Mapping[str, Review] = {
     "kafkajs-562": Review(note="No case compacts the input."),
-    "eventsourcing-112": Review("crash=before@Produce#*"),
+    "eventsourcing-112": Review(["crash=before@Produce#*"]),
     "kafka-python-3106": Review(
         note="The bug needs a new leader epoch during a backlog that one Fetch does not cover."
     ),
     "kafka-python-3131": Review(
-        "handover@Input#*", note="Both variants have a rebalance listener, since the bug does not occur without one."
+        ["handover@Input#*"], note="Both variants have a rebalance listener, since the bug does not occur without one."
     ),
-    "lago-499": Review("outage@Dependency#*"),
+    "lago-499": Review(["outage@Dependency#*"]),
     "confluent-dotnet-987": Review(
-        "crash=before@Produce#*",
+        ["crash=before@Produce#*"],
         note="Our program uses the Python binding of librdkafka. The cause is the same as in eventsourcing-112.",
     ),
+    "egeria-863": Review(["crash=before@Produce#*"]),
+    "kafka-monitor-303": Review(["crash=before@Produce#*"]),
+    "telegraf-5651": Review(["backlog@Input#*"]),
+    "change-propagation": Review(["slow-call@Http#*"]),
+    "confluent-javascript-528": Review(
+        note="No default case holds a write for longer than `max.poll.interval.ms`, which is 10 s in both variants."
+        " With 20 orders, `--faults delay=15@Produce#1` misses the bug too."
+    ),
+    "platformatic-228": Review(
+        ["gaps@Input#*", "backlog@Input#*"],
+        note="The stall is a race: of five trials, three found it at `gaps`, one at `backlog`, and one not at all."
+        " At `gaps`, the report wrongly blames the offsets. With only the repair of `resume()`, the faulty release"
+        " passes that case in 10 of 10 tries. The bug matches the linked report only by its symptom and trigger.",
+    ),
+    "librdkafka-4425": Review(
+        note="No default case changes a leader twice. The search that led to this report had a suspected cause"
+        " besides the symptom."
+    ),
+    "alpakka-382": Review(
+        note="The loss is a rare race. The reproduction has 12 rebalances under traffic, and a case only one or two."
+    ),
+    "sarama-3514": Review(note="No default case stops a broker. `--faults broker-crash` misses the bug too."),
 }
