@@ -54,6 +54,8 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
+      - name: Let root use the checkout, which the runner's user owns
+        run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/install
       - run: sh -c "$COMMAND"
         env:

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import os
 import shutil
+import subprocess
+import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -65,6 +67,19 @@ def _check_jdk() -> str | None:
     return None if has_compiler else f"{java} has no javac; a JDK is needed"
 
 
+def _check_python_3_11() -> str | None:
+    if sys.version_info.minor == 11:
+        return None
+    return "the virtual environment has a later Python; run make clean, and then make with PYTHON=python3.11"
+
+
+def _check_node_requires_modules() -> str | None:
+    if problem := _check_programs("node"):
+        return problem
+    probe = subprocess.run(["node", "--print", "process.features.require_module"], capture_output=True, check=False)
+    return None if probe.stdout.strip() == b"true" else "node cannot require an ES module; use 20.19, or 22.12 or later"
+
+
 def _check_root() -> str | None:
     return None if os.geteuid() == 0 else "the user is not root"
 
@@ -98,5 +113,8 @@ GO = require_program("go")
 NEW_NODE = Need("node or micromamba", partial(_check_programs, "node", "micromamba"))
 """The test checks the version of Node.js itself, and installs a newer one with micromamba."""
 NODE = (require_program("node"), require_program("npm"))
+NODE_20_19 = Need("Node.js 20.19", _check_node_requires_modules)
+PYTHON_3_11 = Need("Python 3.11", _check_python_3_11)
+"""For old packages that have no wheel for a later Python."""
 KAFKA = (JDK, require_program("mvn"))
 """What downloads and runs real Kafka."""

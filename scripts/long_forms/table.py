@@ -14,7 +14,9 @@ from scripts.long_forms.needs import (
     NATIVE_CODEC,
     NEW_NODE,
     NODE,
+    NODE_20_19,
     POSTGRES,
+    PYTHON_3_11,
     ROOT_USER,
     require_program,
 )
@@ -316,7 +318,7 @@ FORMS = (
         area="every-fault",
         summary="how many public bugs the default cases find, after a reproduction of each on plain Kafka",
         command="python -m tests.clients.public_bugs",
-        needs=(*KAFKA, GO, *NODE, MARIADB),
+        needs=(*KAFKA, GO, *NODE, NODE_20_19, PYTHON_3_11, MARIADB),
         duration="three hours on busy cores",
         is_timed=True,
         page="docs/reference/public-bugs.md",

@@ -92,8 +92,11 @@ def _is_known_race(trial: Trial, case: dict[str, Any]) -> bool:
 
 def _check_application(application: Application, directory: Path) -> Iterator[str]:
     """Print and store the result of its trial, and yield what was not expected."""
+    path = directory / f"{application.name}.json"
+    # An earlier trial must not stand in for one that gets no verdict.
+    path.unlink(missing_ok=True)
     trial = run_trial(application, directory)
-    (directory / f"{application.name}.json").write_text(json.dumps(trial._asdict()), "utf-8")
+    path.write_text(json.dumps(trial._asdict()), "utf-8")
     wrong_count = sum(not case["right"] for case in trial.cases)
     print(f"{application.name}: {wrong_count} of {len(trial.cases)} wrong, in {trial.seconds:.0f} s", flush=True)
     yield from list_surprises(trial)

@@ -8,8 +8,10 @@ from tests.clients.dependencies import catalog as dependencies
 from tests.clients.public_bugs import page
 from tests.clients.public_bugs.catalog import BUGS, KNOWN_BUGS, UNSEEN_BUGS
 from tests.clients.public_bugs.plain_kafka.deployment import Delivery
+from tests.clients.public_bugs.reproductions import check_delivery
 from tests.clients.public_bugs.results import Result, VariantResult
 from tests.clients.public_bugs.reviews import Review
+from tests.clients.services import catalog as services
 from tests.clients.services.installation import Installation
 from tests.clients.services.runs import Run, store_run
 from tests.unit.docs.console import ROOT
@@ -47,9 +49,9 @@ def page_path(tmp_path, monkeypatch):
     return page.PAGE_PATH
 
 
-def store_runs(services, run):
-    for service in services:
-        installation = Installation(service, dependencies.DIRECTORY)
+def store_runs(selected_services, run, directory=dependencies.DIRECTORY):
+    for service in selected_services:
+        installation = Installation(service, directory)
         installation.directory.mkdir(parents=True, exist_ok=True)
         store_run(installation, "full", run)
 
@@ -106,6 +108,29 @@ def test_bug_that_does_not_reproduce_or_has_no_repair_is_a_surprise():
         "the bug does not reproduce on plain Kafka",
         "the repaired service delivers only 2 of 3 orders on plain Kafka",
     ]
+
+
+def test_service_that_delivers_nothing_shows_no_bug():
+    assert list(check_delivery(Delivery(invoice_count=0, order_count=3), is_faulty=True)) == [
+        "a service delivers nothing on plain Kafka, so it may not work at all"
+    ]
+
+
+@pytest.mark.parametrize("is_race", [False, True])
+def test_miss_of_a_found_bug_is_a_surprise_unless_the_bug_is_a_race(is_race):
+    result = build_result(BUGS[0])._replace(review=Review(["crash=*"], is_race=is_race))
+
+    assert not result.is_found
+    assert any(result.list_surprises()) != is_race
+
+
+def test_services_are_counted_without_the_slow_one(page_path):
+    quick_services = [service for service in services.SERVICES if not service.lossy_cases and not service.is_slow]
+    store_runs(quick_services, PASS, services.DIRECTORY)
+
+    page.update_page([])
+
+    assert f"| `services-test` | {len(quick_services)} | none |" in page_path.read_text("utf-8")
 
 
 def test_readme_repeats_the_figures_of_the_page():

@@ -7,13 +7,13 @@ A known miss is no failure. The run fails if a bug does not reproduce, or if a r
 from __future__ import annotations
 
 import argparse
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from scripts.long_forms.parts import run_part
 from tests.clients.public_bugs.catalog import BUGS, Bug
 from tests.clients.public_bugs.page import update_page
-from tests.clients.public_bugs.reproductions import reproduce
+from tests.clients.public_bugs.reproductions import check_delivery, reproduce
 from tests.clients.public_bugs.results import load_result
 from tests.clients.public_bugs.trials import run_trial
 from tests.clients.selection import parse_selection
@@ -34,9 +34,10 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Service]]:
 
 
 def _run_on_plain_kafka(bug: Bug, installation: Installation) -> list[str]:
-    """Store the variant's result. Return no problem, since only both variants together give a result."""
-    print(f"{installation.service.name}: delivers {reproduce(bug, installation)} on plain Kafka", flush=True)
-    return []
+    """Store the variant's result, and return what was not expected."""
+    delivery = reproduce(bug, installation)
+    print(f"{installation.service.name}: delivers {delivery} on plain Kafka", flush=True)
+    return [f"{bug.name}: {line}" for line in check_delivery(delivery, is_faulty=bug.affects(installation.service))]
 
 
 def _run_under_faults(bug: Bug, service: Service, directory: Path) -> list[str]:
@@ -45,14 +46,14 @@ def _run_under_faults(bug: Bug, service: Service, directory: Path) -> list[str]:
     return []
 
 
-def _run_variants(services: Sequence[Service], options: argparse.Namespace) -> None:
+def _run_variants(services: Sequence[Service], options: argparse.Namespace) -> Iterator[str]:
     variants = [(bug, service) for bug in BUGS for service in bug.services if service in services]
     for bug, service in variants:
         if not options.trials:
             installation = Installation(service, options.directory)
-            run_part(f"the reproduction of {service.name}", _run_on_plain_kafka, bug, installation)
+            yield from run_part(f"the reproduction of {service.name}", _run_on_plain_kafka, bug, installation)
         if not options.reproduce:
-            run_part(f"the trial of {service.name}", _run_under_faults, bug, service, options.directory)
+            yield from run_part(f"the trial of {service.name}", _run_under_faults, bug, service, options.directory)
 
 
 def main() -> None:
@@ -63,11 +64,12 @@ def main() -> None:
     if options.install:
         return
 
-    _run_variants(services, options)
+    surprises = list(_run_variants(services, options))
     results = [result for bug in BUGS if (result := load_result(bug, options.directory))]
-    if surprises := [f"{result.bug.name}: {line}" for result in results for line in result.list_surprises()]:
+    surprises += [f"{result.bug.name}: {line}" for result in results for line in result.list_surprises()]
+    if surprises:
         # The page would count a result that nobody has explained.
-        raise SystemExit("\n".join(surprises))
+        raise SystemExit("\n".join(dict.fromkeys(surprises)))
     if len(results) == len(BUGS):
         update_page(results)
     else:

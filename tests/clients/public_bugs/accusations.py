@@ -56,4 +56,6 @@ def _judge_services(candidates: Sequence[services.Service], directory: Path) -> 
             runs = load_runs(installation)
             instance_run = load_instance_run(installation)
             passes = all(run.passes for run in runs) and (instance_run is None or instance_run.passes)
-            yield service.name, passes if runs else None
+            # A slow service runs only on request, so it must not hold back the results of the others.
+            if runs or not service.is_slow:
+                yield service.name, passes if runs else None

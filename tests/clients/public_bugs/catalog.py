@@ -52,6 +52,10 @@ class Bug(NamedTuple):
             Service(f"{self.name}-repaired", self.repaired.program, arguments=self.repaired.arguments),
         )
 
+    def affects(self, service: Service) -> bool:
+        """Return whether a service is the faulty one."""
+        return service == self.services[0]
+
 
 _ORDERS = ("--input-topic", "orders", "--input", str(DRIVERS_DIRECTORY / "services/orders.jsonl"))
 _AVRO_ORDERS = (
@@ -211,7 +215,6 @@ UNSEEN_BUGS: Sequence[Bug] = (
         faulty=Variant(_define_sarama("1.48.0")),
         repaired=Variant(_define_sarama("1.48.1")),
         repair="1.48.1", reproduce=triggers.restart_node),
-
 )  # fmt: skip
 """The bugs of a search by symptom, which came after the design of each case."""
 

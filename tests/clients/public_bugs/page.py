@@ -32,10 +32,10 @@ _CONFIGURATIONS = {
 
 _TEXT = """\
 - **Known bugs that are found: {known_score}.** These bugs were known when the cases were designed, so this figure is too optimistic.
-- **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.
+- **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.{race_caveat}
 - **Correct configurations that are accused: {accusation_score}.**
 
-The figures are those of the default cases of [`every-fault`](services.md). The samples are small, and not random.
+The first two figures are those of the default cases of [`every-fault`](services.md), with two instances. The samples are small, and not random.
 
 ## Unseen bugs
 
@@ -50,8 +50,9 @@ They kept the first bugs that they could reproduce. The list was fixed before `e
 
 A configuration is accused if any of its runs has a wrong case or no verdict. A risk is no accusation.
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
-The [occasional hang of Java's transactional producer](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer) is not counted,
-since it reproduces without this project's code.
+Two hangs of correct relays are no accusations, since they reproduce without this project's code.
+They are defects of [confluent-kafka](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216), whose relay is not counted,
+and of [Java's producer](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer).
 
 {accusations}
 ## Method
@@ -59,14 +60,15 @@ since it reproduces without this project's code.
 Models read the reports, wrote the services and labelled the causes. A bug with a version is in that unmodified released package.
 For the other bugs, our program imitates the reported mistake. No program contains its trigger.
 
-A bug is listed only if it reproduces, and has a repair. For that, a script applies the trigger to each variant on a plain Kafka {release} node,
+A bug is listed only if it reproduces, and has a repair. For that, a script applies the trigger to each variant on one or two plain Kafka {release} nodes,
 and waits until no invoice has come for {stall_seconds} seconds. The faulty variant must lack invoices in one of {attempts} attempts, and the repaired variant must deliver all.
 
 Each variant then has one trial, with 20 orders and `{options}`.
-A bug is found if the faulty variant has a wrong case with the reported cause, and the repaired variant has none. A risk alone does not count.
+A bug is found if the faulty variant has a wrong case that the bug causes, and the repaired variant has none. A risk alone does not count.
 
 `make long NAME=public-bugs-test` repeats both steps for `tests/clients/public_bugs/catalog.py`.
 It also counts the accusations in the runs that the other long forms have stored.
+The further trials that a note mentions were separate runs, which the command does not repeat.
 """  # noqa: E501
 
 
@@ -74,13 +76,18 @@ def update_page(results: Sequence[Result]) -> None:
     """Replace the generated part of the page. A long form without stored runs keeps its row, since it takes hours."""
     known = [result for result in results if result.bug in KNOWN_BUGS]
     unseen = [result for result in results if result.bug in UNSEEN_BUGS]
-    latest_accusations = {form: count for form, count in count_accusations(results).items() if count is not None}
-    accusations = {**_read_accusations(), **latest_accusations}
+    accusations = dict(_read_accusations())
+    for form, count in count_accusations(results).items():
+        if count is None:
+            print(f"the row of {form} is unchanged, since a correct configuration has no stored run")
+        else:
+            accusations[form] = count
     accused_count = sum(len(count.accused_names) for count in accusations.values())
     correct_count = sum(count.correct_count for count in accusations.values())
     text = _TEXT.format(
         known_score=_format_score(known),
         unseen_score=_format_score(unseen),
+        race_caveat="".join(map(_format_race_caveat, unseen)),
         accusation_score=f"{accused_count} of {correct_count}",
         known_bugs=_format_bugs(known),
         unseen_bugs=_format_bugs(unseen),
@@ -95,6 +102,12 @@ def update_page(results: Sequence[Result]) -> None:
 
 def _format_score(results: Sequence[Result]) -> str:
     return f"{sum(result.is_found for result in results)} of {len(results)}"
+
+
+def _format_race_caveat(result: Result) -> str:
+    if result.is_found and result.review.is_race:
+        return f" The figure includes {result.bug.name}, a race that some trials miss."
+    return ""
 
 
 def _format_bugs(results: Sequence[Result]) -> str:

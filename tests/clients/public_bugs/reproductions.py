@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections.abc import Iterator
 
 from tests.clients.public_bugs.catalog import Bug
 from tests.clients.public_bugs.plain_kafka.deployment import Delivery, deploy
@@ -17,8 +18,7 @@ def reproduce(bug: Bug, installation: Installation) -> Delivery:
     """Apply the bug's trigger to an installed variant, and replace the stored result."""
     path = installation.directory / _FILE_NAME
     path.unlink(missing_ok=True)
-    faulty_service, _ = bug.services
-    for _ in range(MAX_ATTEMPTS if installation.service == faulty_service else 1):
+    for _ in range(MAX_ATTEMPTS if bug.affects(installation.service) else 1):
         with deploy(installation.build_command()) as deployment:
             bug.reproduce(deployment)
             delivery = deployment.wait_for_invoices()
@@ -26,6 +26,16 @@ def reproduce(bug: Bug, installation: Installation) -> Delivery:
             break
     path.write_text(json.dumps(delivery._asdict()), "utf-8")
     return delivery
+
+
+def check_delivery(delivery: Delivery, *, is_faulty: bool) -> Iterator[str]:
+    """Yield a line unless a faulty variant has delivered only some orders, or a repaired one all."""
+    if not delivery.invoice_count:
+        yield "a service delivers nothing on plain Kafka, so it may not work at all"
+    elif is_faulty and delivery.is_complete:
+        yield "the bug does not reproduce on plain Kafka"
+    elif not is_faulty and not delivery.is_complete:
+        yield f"the repaired service delivers only {delivery} orders on plain Kafka"
 
 
 def load_delivery(installation: Installation) -> Delivery | None:

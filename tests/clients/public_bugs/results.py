@@ -10,7 +10,7 @@ from typing import NamedTuple
 from tests.clients.delivery_page import format_case
 from tests.clients.public_bugs.catalog import Bug
 from tests.clients.public_bugs.plain_kafka.deployment import Delivery
-from tests.clients.public_bugs.reproductions import load_delivery
+from tests.clients.public_bugs.reproductions import check_delivery, load_delivery
 from tests.clients.public_bugs.reviews import REVIEWS, Review
 from tests.clients.services.installation import Installation
 from tests.clients.services.runs import Run, load_runs
@@ -33,24 +33,23 @@ class Result(NamedTuple):
 
     @property
     def is_revealed(self) -> bool:
-        """Whether the faulty service has a wrong case that is known to show the reported cause."""
+        """Whether the faulty service has a wrong case that is known to be caused by the bug."""
         names = map(format_case, self.faulty.run.wrong_cases)
         return any(fnmatchcase(name, pattern) for name in names for pattern in self.review.revealing_cases)
 
     @property
     def is_found(self) -> bool:
-        """Whether the bug counts for the score."""
+        """Whether the page counts the bug as found."""
         return self.is_revealed and self.repaired.run.passes
 
     def list_surprises(self) -> Iterator[str]:
         """Yield a line for each way in which the results differ from the catalog or the review."""
-        if self.faulty.delivery.is_complete:
-            yield "the bug does not reproduce on plain Kafka"
-        if not self.repaired.delivery.is_complete:
-            yield f"the repaired service delivers only {self.repaired.delivery} orders on plain Kafka"
+        yield from check_delivery(self.faulty.delivery, is_faulty=True)
+        yield from check_delivery(self.repaired.delivery, is_faulty=False)
+        must_be_revealed = bool(self.review.revealing_cases) and not self.review.is_race
         if not self.faulty.run.has_verdict:
             yield "the faulty service has no verdict"
-        elif not self.is_revealed and (self.review.revealing_cases or self.faulty.run.wrong_cases):
+        elif not self.is_revealed and (must_be_revealed or self.faulty.run.wrong_cases):
             names = ", ".join(map(format_case, self.faulty.run.wrong_cases))
             patterns = " or ".join(self.review.revealing_cases)
             yield f"expected the wrong case {patterns or 'none'}, but got {names or 'none'}"

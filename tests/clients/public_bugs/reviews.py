@@ -10,7 +10,9 @@ class Review(NamedTuple):
     """The explanation of a bug's runs. Cases are given as shell patterns of their names."""
 
     revealing_cases: Sequence[str] = ()
-    """The wrong cases of the faulty service that have the reported cause."""
+    """The wrong cases of the faulty service that the bug causes."""
+    is_race: bool = False
+    """Whether a trial can miss the bug by chance."""
     repair_passes: bool = True
     note: str = ""
 
@@ -31,7 +33,11 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "egeria-863": Review(["crash=before@Produce#*"]),
     "kafka-monitor-303": Review(["crash=before@Produce#*"]),
-    "telegraf-5651": Review(["backlog@Input#*"]),
+    "telegraf-5651": Review(
+        ["backlog@Input#*"],
+        note="As in the report, each record is dropped in favour of a derived one."
+        " So the faulty variant never commits.",
+    ),
     "change-propagation": Review(["slow-call@Http#*"]),
     "confluent-javascript-528": Review(
         note="No default case holds a write for longer than `max.poll.interval.ms`, which is 10 s in both variants."
@@ -39,9 +45,11 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "platformatic-228": Review(
         ["gaps@Input#*", "backlog@Input#*"],
+        is_race=True,
         note="The stall is a race: of five trials, three found it at `gaps`, one at `backlog`, and one not at all."
-        " At `gaps`, the report wrongly blames the offsets. With only the repair of `resume()`, the faulty release"
-        " passes that case in 10 of 10 tries. The bug matches the linked report only by its symptom and trigger.",
+        " At `gaps`, the report wrongly blames the offsets. The cause is in the stream's `resume()`: with only"
+        " that method repaired, the faulty release passes that case in 10 of 10 tries."
+        " The bug matches the linked report only by its symptom and trigger.",
     ),
     "librdkafka-4425": Review(
         note="No default case changes a leader twice. The search that led to this report had a suspected cause"
