@@ -24,7 +24,10 @@ class Accusations(NamedTuple):
 
 
 def count_accusations(results: Sequence[Result]) -> Mapping[str, Accusations | None]:
-    """Return the accusations by long form. A form has None unless each of its correct configurations has a run."""
+    """Return the accusations by long form.
+
+    A form has None if one of its correct configurations has no run. A slow service without a run is only left out.
+    """
     dependency_services = [scenario.service for scenario in dependencies.SCENARIOS]
     passes_by_form = {
         "delivery-test": _judge_applications(delivery.DIRECTORY),
