@@ -10,7 +10,7 @@ import shlex
 
 from scripts.long_forms.parts import run_part
 from tests.clients.dependencies.catalog import CA_FILE, DATABASE_PORT, DIRECTORY, SCENARIOS, Scenario
-from tests.clients.dependencies.checks import check_scenario
+from tests.clients.dependencies.checks import DEFAULT_REPEAT_COUNT, check_scenario
 from tests.clients.selection import parse_selection
 from tests.clients.services.installation import Installation
 from tests.clients.services.runs import build_command
@@ -21,7 +21,7 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Scenario]]:
     parser.add_argument(
         "--repeats",
         type=int,
-        default=2,
+        default=DEFAULT_REPEAT_COUNT,
         metavar="N",
         help="after the full run of a correct service, run the cases at its calls N more times; default: %(default)s",
     )

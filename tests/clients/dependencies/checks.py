@@ -12,6 +12,14 @@ from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
 from tests.clients.services.runs import Run, delete_runs, list_surprises, run_once, store_run
 
+DEFAULT_REPEAT_COUNT = 2
+"""How often a correct service gets the cases at its calls again, after its full run."""
+
+
+def count_default_runs(scenario: Scenario) -> int:
+    """Return the number of runs that `check_scenario` stores by default for a correct service that passes."""
+    return 1 if scenario.only_faults else 1 + DEFAULT_REPEAT_COUNT
+
 
 def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> Iterator[str]:
     """Print and store the result of each run, and yield what was not expected."""

@@ -9,11 +9,12 @@ from typing import NamedTuple
 from tests.clients import delivery
 from tests.clients.applications import APPLICATIONS
 from tests.clients.dependencies import catalog as dependencies
+from tests.clients.dependencies.checks import count_default_runs
 from tests.clients.public_bugs.results import Result
 from tests.clients.services import catalog as services
 from tests.clients.services.installation import Installation
 from tests.clients.services.instances import load_instance_run
-from tests.clients.services.runs import load_runs
+from tests.clients.services.runs import Run, load_runs
 
 
 class Accusations(NamedTuple):
@@ -26,13 +27,12 @@ class Accusations(NamedTuple):
 def count_accusations(results: Sequence[Result]) -> Mapping[str, Accusations | None]:
     """Return the accusations by long form.
 
-    A form has None if one of its correct configurations has no run. A slow service without a run is only left out.
+    A form has None if one of its correct configurations lacks a run. A slow service without any run is left out.
     """
-    dependency_services = [scenario.service for scenario in dependencies.SCENARIOS]
     passes_by_form = {
         "delivery-test": _judge_applications(delivery.DIRECTORY),
-        "services-test": _judge_services(services.SERVICES, services.DIRECTORY),
-        "dependencies-test": _judge_services(dependency_services, dependencies.DIRECTORY),
+        "services-test": _judge_services(services.DIRECTORY),
+        "dependencies-test": _judge_scenarios(dependencies.DIRECTORY),
         "public-bugs-test": ((result.bug.name, result.repaired.run.passes) for result in results),
     }
     return {form: _count(dict(passes)) for form, passes in passes_by_form.items()}
@@ -52,13 +52,31 @@ def _judge_applications(directory: Path) -> Iterator[tuple[str, bool | None]]:
             yield application.name, None if trial is None else not any(delivery.list_surprises(trial))
 
 
-def _judge_services(candidates: Sequence[services.Service], directory: Path) -> Iterator[tuple[str, bool | None]]:
-    for service in candidates:
-        if not service.lossy_cases:
-            installation = Installation(service, directory)
-            runs = load_runs(installation)
-            instance_run = load_instance_run(installation)
-            passes = all(run.passes for run in runs) and (instance_run is None or instance_run.passes)
-            # A slow service runs only on request, so it must not hold back the results of the others.
-            if runs or not service.is_slow:
-                yield service.name, passes if runs else None
+def _judge_services(directory: Path) -> Iterator[tuple[str, bool | None]]:
+    for service in services.SERVICES:
+        if service.lossy_cases:
+            continue
+        installation = Installation(service, directory)
+        runs = load_runs(installation)
+        is_complete = bool(runs)
+        if instance_run := load_instance_run(installation):
+            runs.append(instance_run)
+        elif service.runs_with_two_instances:
+            is_complete = False
+        # A slow service runs only on request, so it must not hold back the results of the others.
+        if runs or not service.is_slow:
+            yield service.name, _judge_runs(runs, is_complete)
+
+
+def _judge_scenarios(directory: Path) -> Iterator[tuple[str, bool | None]]:
+    for scenario in dependencies.SCENARIOS:
+        if not scenario.service.lossy_cases:
+            runs = load_runs(Installation(scenario.service, directory))
+            yield scenario.name, _judge_runs(runs, is_complete=len(runs) >= count_default_runs(scenario))
+
+
+def _judge_runs(runs: Sequence[Run], is_complete: bool) -> bool | None:
+    """Return whether a configuration has passed, or None if a missing run could still accuse the configuration."""
+    if not all(run.passes for run in runs):
+        return False
+    return True if is_complete else None

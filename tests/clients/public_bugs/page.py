@@ -79,7 +79,7 @@ def update_page(results: Sequence[Result]) -> None:
     accusations = dict(_read_accusations())
     for form, count in count_accusations(results).items():
         if count is None:
-            print(f"the row of {form} is unchanged, since a correct configuration has no stored run")
+            print(f"the row of {form} is unchanged, since a correct configuration lacks a stored run")
         else:
             accusations[form] = count
     accused_count = sum(len(count.accused_names) for count in accusations.values())
