@@ -70,7 +70,7 @@ def _check_jdk() -> str | None:
 def _check_python_3_11() -> str | None:
     if sys.version_info.minor == 11:
         return None
-    return "the virtual environment has a later Python; run make clean, and then make with PYTHON=python3.11"
+    return "the virtual environment has a later Python; delete .venv, and run make with PYTHON=python3.11"
 
 
 def _check_node_requires_modules() -> str | None:

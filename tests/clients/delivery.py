@@ -41,6 +41,10 @@ OTHER_BROKER_COUNTS = {"confluent-kafka-transactional": 1}
 """That hang needs a moment without any connection, and a fault closes only one."""
 
 
+class NoVerdictError(SystemExit):
+    """``every-fault`` could not judge an application."""
+
+
 def run_every_fault(application: Application, directory: Path, *options: str) -> dict[str, Any]:
     """Return the JSON report."""
     broker_count = OTHER_BROKER_COUNTS.get(application.name, BROKER_COUNT)
@@ -56,7 +60,7 @@ def run_every_fault(application: Application, directory: Path, *options: str) ->
     command += [*options, "--", *application.build_command(directory)]
     result = subprocess.run(command, stdout=subprocess.PIPE, text=True, check=False)
     if result.returncode == SETUP_ERROR_EXIT_CODE:
-        raise SystemExit(f"{application.name}: every-fault could not judge it")
+        raise NoVerdictError(f"{application.name}: every-fault could not judge it")
     return json.loads(result.stdout)
 
 
@@ -90,12 +94,24 @@ def _is_known_race(trial: Trial, case: dict[str, Any]) -> bool:
     return (trial.name, case["outcome"]) == ("java-transactional", "hung") and case["fault"].startswith("rejected-")
 
 
+def locate_no_verdict_marker(application: Application, directory: Path) -> Path:
+    """Return the path of the empty file that exists if the application's last trial got no verdict."""
+    return directory / f"{application.name}.no-verdict"
+
+
 def _check_application(application: Application, directory: Path) -> Iterator[str]:
     """Print and store the result of its trial, and yield what was not expected."""
     path = directory / f"{application.name}.json"
-    # An earlier trial must not stand in for one that gets no verdict.
+    marker_path = locate_no_verdict_marker(application, directory)
+    # An earlier result must not stand in for a trial that is interrupted.
     path.unlink(missing_ok=True)
-    trial = run_trial(application, directory)
+    marker_path.unlink(missing_ok=True)
+    try:
+        trial = run_trial(application, directory)
+    except NoVerdictError as error:
+        marker_path.touch()
+        yield str(error)
+        return
     path.write_text(json.dumps(trial._asdict()), "utf-8")
     wrong_count = sum(not case["right"] for case in trial.cases)
     print(f"{application.name}: {wrong_count} of {len(trial.cases)} wrong, in {trial.seconds:.0f} s", flush=True)

@@ -35,21 +35,30 @@ def count_accusations(results: Sequence[Result]) -> Mapping[str, Accusations | N
         "dependencies-test": _judge_scenarios(dependencies.DIRECTORY),
         "public-bugs-test": ((result.bug.name, result.repaired.run.passes) for result in results),
     }
-    return {form: _count(dict(passes)) for form, passes in passes_by_form.items()}
+    return {form: _count(form, dict(passes)) for form, passes in passes_by_form.items()}
 
 
-def _count(passes_by_name: Mapping[str, bool | None]) -> Accusations | None:
-    if None in passes_by_name.values():
-        return None
-    return Accusations(len(passes_by_name), [name for name, passes in passes_by_name.items() if not passes])
+def _count(form: str, passes_by_name: Mapping[str, bool | None]) -> Accusations | None:
+    accused_names = [name for name, passes in passes_by_name.items() if passes is False]
+    if None not in passes_by_name.values():
+        return Accusations(len(passes_by_name), accused_names)
+    if accused_names:
+        # The page would keep the form's earlier row, which hides these accusations.
+        raise SystemExit(f"{form} has accused {', '.join(accused_names)}, and has not finished; run that form first")
+    return None
 
 
 def _judge_applications(directory: Path) -> Iterator[tuple[str, bool | None]]:
     trials = {trial.name: trial for trial in delivery.load_trials(directory)}
     for application in APPLICATIONS:
-        if application.name not in delivery.EXPECTED_OUTCOMES:
-            trial = trials.get(application.name)
-            yield application.name, None if trial is None else not any(delivery.list_surprises(trial))
+        if application.name in delivery.EXPECTED_OUTCOMES:
+            continue
+        if trial := trials.get(application.name):
+            yield application.name, not any(delivery.list_surprises(trial))
+        elif delivery.locate_no_verdict_marker(application, directory).exists():
+            yield application.name, False
+        else:
+            yield application.name, None
 
 
 def _judge_services(directory: Path) -> Iterator[tuple[str, bool | None]]:

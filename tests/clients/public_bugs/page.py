@@ -50,9 +50,9 @@ They kept the first bugs that they could reproduce. The list was fixed before `e
 
 A configuration is accused if any of its runs has a wrong case or no verdict. A risk is no accusation.
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
-Two hangs of correct relays are no accusations, since they reproduce without this project's code.
-They are defects of [confluent-kafka](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216), whose relay is not counted,
-and of [Java's producer](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer).
+Two transactional relays hang because of client defects that reproduce without this project's code.
+The table omits [the relay on confluent-kafka](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216), which always hangs.
+The table counts [the Java relay](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer), which hangs in some runs, as not accused.
 
 {accusations}
 ## Method

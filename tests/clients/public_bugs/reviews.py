@@ -47,7 +47,7 @@ REVIEWS: Mapping[str, Review] = {
         ["gaps@Input#*", "backlog@Input#*"],
         is_race=True,
         note="The stall is a race: of five trials, three found it at `gaps`, one at `backlog`, and one not at all."
-        " At `gaps`, the report wrongly blames the offsets. The cause is in the stream's `resume()`: with only"
+        " At `gaps`, `every-fault` wrongly blames the offsets. The cause is in the stream's `resume()`: with only"
         " that method repaired, the faulty release passes that case in 10 of 10 tries."
         " The bug matches the linked report only by its symptom and trigger.",
     ),
