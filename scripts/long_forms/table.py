@@ -266,7 +266,7 @@ FORMS = (
         summary="the verdicts on 16 producers and relays",
         command="python -m tests.clients.delivery",
         needs=(*KAFKA, GO),
-        duration="45 minutes",
+        duration="half an hour",
         is_timed=True,
         page="docs/reference/delivery.md",
     ),
