@@ -7,9 +7,9 @@ from typing import TYPE_CHECKING
 
 from kafkaupgrade.text.wording import format_count, format_names
 from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
+from mockcontroller.failure_points.delivery.model.fragments import decode_text
 from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples, quote_text, shorten
-from mockcontroller.failure_points.delivery.model.parts import decode_text
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic

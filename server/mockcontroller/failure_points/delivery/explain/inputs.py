@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.cases.risks import NamedInput
+from mockcontroller.failure_points.delivery.model.fragments import decode_text
 from mockcontroller.failure_points.delivery.model.output import quote_text, shorten
-from mockcontroller.failure_points.delivery.model.parts import decode_text
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import is_unaccepted
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates

@@ -84,7 +84,7 @@ class InputProducer:
         """Append a copy of its first record to each partition. The application is known to accept those."""
         topic = self._client.get_topic(name)
         for index in topic.partitions:
-            part, _ = await TopicReader(self._client).read_part(topic, index, offset=0)
+            part, _ = await TopicReader(self._client).read_chunk(topic, index, offset=0)
             for first in part.records[:1]:
                 first.offset = 0
                 await self._append(name, index, [first])

@@ -35,7 +35,7 @@ _FETCH_WAIT_MS = 50
 _EARLIEST_TIMESTAMP = -2
 
 
-class LogPart(NamedTuple):
+class LogChunk(NamedTuple):
     """The committed records of a Fetch response, the offsets that compaction has removed, and the next to fetch."""
 
     records: list[Record]
@@ -89,7 +89,7 @@ class TopicReader:
             logs[index] = await self._read_partition(topic, index, offset, end_offset, waits=waits)
         return logs
 
-    async def read_part(self, topic: Topic, index: int, offset: int) -> tuple[LogPart, int]:
+    async def read_chunk(self, topic: Topic, index: int, offset: int) -> tuple[LogChunk, int]:
         """Return the next committed records without waiting, and the log start offset if it is above ``offset``, or 0.
 
         Raises `BatchError`.
@@ -108,7 +108,7 @@ class TopicReader:
         start_offset = 0
         deadline = trio.current_time() + TIMEOUT_S
         while offset < end_offset:
-            part, later_start = await self.read_part(topic, index, offset)
+            part, later_start = await self.read_chunk(topic, index, offset)
             start_offset = max(start_offset, later_start)
             if part.next_offset > offset:
                 deadline = trio.current_time() + TIMEOUT_S
@@ -152,7 +152,7 @@ class TopicReader:
         return response.responses[0].partitions[0]
 
 
-def decode_committed(partition: PartitionData, offset: int) -> LogPart:
+def decode_committed(partition: PartitionData, offset: int) -> LogChunk:
     """Return the records of a Fetch response from ``offset`` on that were not aborted.
 
     A broker returns aborted records too. It lists where each aborted transaction begins, and a marker ends it.
@@ -174,4 +174,4 @@ def decode_committed(partition: PartitionData, offset: int) -> LogPart:
                 records += [record for record in batch_records if record.offset >= offset]
             gaps |= set(range(offset, batch.last_offset + 1)).difference(record.offset for record in batch_records)
             offset = max(offset, batch.last_offset + 1)
-    return LogPart(records, gaps, offset)
+    return LogChunk(records, gaps, offset)

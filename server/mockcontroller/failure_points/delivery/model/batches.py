@@ -11,7 +11,7 @@ from collections.abc import Callable, Collection, Iterator
 from functools import partial
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.parts import iter_tokens, parse_json
+from mockcontroller.failure_points.delivery.model.fragments import iter_tokens, parse_json
 
 
 class Item(NamedTuple):

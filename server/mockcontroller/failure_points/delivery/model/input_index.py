@@ -7,15 +7,15 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.batches import split_batch
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.links import ANYWHERE, Link, may_occur_by_chance
-from mockcontroller.failure_points.delivery.model.parts import (
+from mockcontroller.failure_points.delivery.model.fragments import (
     VALUE,
     collect_plain_words,
     decode_text,
-    iter_parts,
-    list_parts,
+    iter_fragments,
+    list_fragments,
 )
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from mockcontroller.failure_points.delivery.model.links import ANYWHERE, Link, may_occur_by_chance
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 
 
@@ -53,7 +53,7 @@ class InputIndex:
         self._mentions: dict[object, list[Mention]] = {}
         for record in inputs:
             own_link = call_link if record.topic == ACCEPTED_CALLS else link
-            for text in () if own_link is None else dict.fromkeys(list_parts(record.entry, own_link.input_path)):
+            for text in () if own_link is None else dict.fromkeys(list_fragments(record.entry, own_link.input_path)):
                 self._inputs_by_id[text].append(record)
                 self.ids.setdefault(record, []).append(text)
 
@@ -104,7 +104,7 @@ class InputIndex:
         An application that splits or merges batches may send the ids in another form. But an error message names an id
         too, so a record with unusual words counts only for the ids at the linked place.
         """
-        texts = [text for path in self._paths if path != ANYWHERE for text in list_parts(output, path)]
+        texts = [text for path in self._paths if path != ANYWHERE for text in list_fragments(output, path)]
         linked_ids = [text for text in texts if text in self._inputs_by_id]
         if linked_ids and self._names_others:
             return linked_ids
@@ -113,7 +113,7 @@ class InputIndex:
         return ids if has_further_ids and (ANYWHERE in self._paths or self.has_usual_words(output)) else linked_ids
 
     def _read_ids_anywhere(self, output: Entry) -> list[str]:
-        parts = [part for part in iter_parts(output) if part[1] in self._inputs_by_id]
+        parts = [part for part in iter_fragments(output) if part[1] in self._inputs_by_id]
         parts = [(path, text) for path, text in parts if not may_occur_by_chance(text)]
         # The key of a batch is often the id of its first item, which depends on the grouping.
         return [text for path, text in parts if path[:1] == VALUE] or [text for _, text in parts]

@@ -10,17 +10,17 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.parts import (
+from mockcontroller.failure_points.delivery.model.fragments import (
     VALUE,
-    PartPath,
+    FragmentPath,
     collect_plain_words,
     decode_text,
-    iter_parts,
-    list_parts,
+    iter_fragments,
+    list_fragments,
 )
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 
-ANYWHERE: PartPath = ()
+ANYWHERE: FragmentPath = ()
 """The path of an id that has no fixed place in the output, as in a batch that is a text."""
 
 _NUMBER = re.compile(r"-?[0-9.]+")
@@ -34,8 +34,8 @@ _MAX_INPUT_WORDS = 64
 class Link(NamedTuple):
     """Where an input has its id, and where an output repeats that id."""
 
-    input_path: PartPath
-    output_path: PartPath
+    input_path: FragmentPath
+    output_path: FragmentPath
     is_certain: bool = False
     """False if the match may be chance, as between the default numbers and a count. Such a link decides nothing."""
     words: frozenset[str] = frozenset()
@@ -79,7 +79,7 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
     best_rating = max(map(rate, candidates))
     best_links = [link for link in candidates if rate(link) == best_rating]
     pairings = {frozenset((match.output_index, match.origin) for match in candidates[link]) for link in best_links}
-    paths = list(dict.fromkeys(path for record in inputs[:_SAMPLE_SIZE] for path, _ in iter_parts(record.entry)))
+    paths = list(dict.fromkeys(path for record in inputs[:_SAMPLE_SIZE] for path, _ in iter_fragments(record.entry)))
 
     def rank(link: Link) -> tuple[object, ...]:
         # A record's own id usually comes before other unique fields, such as a name or a time.
@@ -98,23 +98,23 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
 
 def is_contradicted(link: Link, inputs: Sequence[Input], outputs: Sequence[Entry]) -> bool:
     """Return whether the output lacks some ids and has other numbers in their place, as computed numbers do."""
-    ids = {text for record in inputs for text in list_parts(record.entry, link.input_path)}
-    texts = {text for entry in outputs for text in list_parts(entry, link.output_path)}
+    ids = {text for record in inputs for text in list_fragments(record.entry, link.input_path)}
+    texts = {text for entry in outputs for text in list_fragments(entry, link.output_path)}
     return not ids <= texts and any(map(_NUMBER.fullmatch, texts - ids))
 
 
 def _collect_matches(inputs: Sequence[Input], outputs: Sequence[Entry]) -> dict[Link, set[_Match]]:
-    places: dict[str, dict[tuple[PartPath, int], int]] = defaultdict(dict)
+    places: dict[str, dict[tuple[FragmentPath, int], int]] = defaultdict(dict)
     for index, output in enumerate(outputs):
-        for position, (path, text) in enumerate(iter_parts(output)):
+        for position, (path, text) in enumerate(iter_fragments(output)):
             places[text].setdefault((path, index), position)
             if not may_occur_by_chance(text):
                 places[text].setdefault((ANYWHERE, index), position)
 
-    origins: dict[tuple[PartPath, str], Input] = {}
+    origins: dict[tuple[FragmentPath, str], Input] = {}
     shared_parts = set()
     for record in inputs:
-        for path, text in iter_parts(record.entry, _MAX_INPUT_WORDS):
+        for path, text in iter_fragments(record.entry, _MAX_INPUT_WORDS):
             if text in places and origins.setdefault((path, text), record).entry.value != record.entry.value:
                 shared_parts.add((path, text))
 
@@ -129,7 +129,9 @@ def _names_other_inputs(link: Link, matches: Collection[_Match], outputs: Sequen
     """Return whether any record has an id outside the linked place, and not also at that place."""
     ids = {match.id for match in matches if not may_occur_by_chance(match.id)}
     return link.output_path != ANYWHERE and any(
-        ids.intersection(text for _, text in iter_parts(output)).difference(list_parts(output, link.output_path))
+        ids.intersection(text for _, text in iter_fragments(output)).difference(
+            list_fragments(output, link.output_path)
+        )
         for output in outputs
     )
 

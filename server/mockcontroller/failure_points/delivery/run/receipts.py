@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.model.fragments import list_fragments
 from mockcontroller.failure_points.delivery.model.input_index import InputIndex
-from mockcontroller.failure_points.delivery.model.parts import list_parts
 from mockcontroller.failure_points.delivery.model.sources import HTTP_OUTPUT, LINES
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ class Receipts:
             self._has_copies = True
         for source, (link, usual_ids) in self._outputs.items():
             for copy in copies:
-                id_pairs = zip(*(list_parts(record.entry, link.input_path) for record in copy), strict=False)
+                id_pairs = zip(*(list_fragments(record.entry, link.input_path) for record in copy), strict=False)
                 self._missing_ids[source].update(new_id for new_id, old_id in id_pairs if old_id in usual_ids)
 
     async def read_outputs(self, run: RunContext) -> None:

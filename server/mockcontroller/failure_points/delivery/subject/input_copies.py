@@ -15,9 +15,16 @@ from operator import itemgetter
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.copies import Copy
+from mockcontroller.failure_points.delivery.model.fragments import (
+    KEY,
+    VALUE,
+    FragmentPath,
+    iter_fragments,
+    iter_texts,
+    list_fragments,
+)
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import may_occur_by_chance
-from mockcontroller.failure_points.delivery.model.parts import KEY, VALUE, PartPath, iter_parts, iter_texts, list_parts
 from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource, is_binary
 
 MAX_COPIED_BYTES = 64 * 2**20
@@ -32,7 +39,7 @@ _MIN_BINARY_ID_LENGTH = 3
 _COUNTS_PER_INPUT = 2
 """A new id that is a plain number must not equal an offset or a serial number, which an output may have too."""
 
-_Part = tuple[PartPath, str]
+_Fragment = tuple[FragmentPath, str]
 
 
 class CopyError(Exception):
@@ -56,7 +63,7 @@ class _Span(NamedTuple):
         return self.start + len(self.text)
 
 
-def copy_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count: int) -> list[list[Copy]]:
+def copy_inputs(inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> list[list[Copy]]:
     """Return the fewest rounds that have ``count`` copies. Raises `CopyError`.
 
     ``id_paths`` are the places in an input by which the outputs are linked to it.
@@ -65,7 +72,7 @@ def copy_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count: 
     return [copier.build_round() for _ in range(copier.round_count)]
 
 
-def check_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count: int) -> None:
+def check_inputs(inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> None:
     """Raise `CopyError` if `copy_inputs` would. This is much quicker, since it builds only one round."""
     copier = _Copier(inputs, id_paths, count)
     copier.build_round()
@@ -76,7 +83,7 @@ def check_inputs(inputs: Sequence[Input], id_paths: Collection[PartPath], count:
 class _Copier:
     """The records to copy, with the places of their ids. Its calls raise `CopyError`."""
 
-    def __init__(self, inputs: Sequence[Input], id_paths: Collection[PartPath], count: int) -> None:
+    def __init__(self, inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> None:
         self._count = count
         self._originals = sorted(inputs, key=lambda record: (*reversed(record.entry.position), record.topic))[:count]
         self.round_count = math.ceil(count / len(self._originals))
@@ -93,7 +100,7 @@ class _Copier:
         for _, record, span in sorted(numbered, key=itemgetter(0)):
             field = _list_fields(record.entry)[span.field] or b""
             self._keeps_length[span.text] = self._keeps_length.get(span.text, False) or is_binary(field)
-        used = {_encode(text) for record in inputs for _, text in iter_parts(record.entry)}
+        used = {_encode(text) for record in inputs for _, text in iter_fragments(record.entry)}
         self._source = IdSource(used, lowest_number=_COUNTS_PER_INPUT * (len(inputs) + count))
         self._input_ids = {path: _collect_ids(inputs, path) for path in id_paths}
 
@@ -121,9 +128,9 @@ class _Copier:
         return new_ids
 
 
-def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dict[Input, list[_Span]]:
+def _locate_ids(records: Sequence[Input], id_paths: Collection[FragmentPath]) -> dict[Input, list[_Span]]:
     """Return what to replace in each record: its own ids, those of other records that it names, and its key."""
-    distinct_parts = {part for record in records for part in iter_parts(record.entry)}
+    distinct_parts = {part for record in records for part in iter_fragments(record.entry)}
     variety = {path: number / len(records) for path, number in Counter(path for path, _ in distinct_parts).items()}
     own_ids = {record: _choose_ids(record.entry, id_paths, variety) for record in records}
     distinctive_ids = {text for ids in own_ids.values() for _, text in ids if not may_occur_by_chance(text)}
@@ -132,7 +139,7 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dic
     for record, ids in own_ids.items():
         entry = record.entry
         spans: list[_Span] = []
-        for path, text in {*ids, *(part for part in iter_parts(entry) if part[1] in distinctive_ids)}:
+        for path, text in {*ids, *(part for part in iter_fragments(entry) if part[1] in distinctive_ids)}:
             if text in distinctive_ids and not text.isdigit():
                 spans += _find_spans(entry, text)
             elif (path, text) in ids or _has_id_name(path):
@@ -146,7 +153,9 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[PartPath]) -> dic
     return located
 
 
-def _choose_ids(entry: Entry, id_paths: Collection[PartPath], variety: Mapping[PartPath, float]) -> set[_Part]:
+def _choose_ids(
+    entry: Entry, id_paths: Collection[FragmentPath], variety: Mapping[FragmentPath, float]
+) -> set[_Fragment]:
     """Return the ids of a record: the linked parts, and the field by which a service probably tells records apart.
 
     A link may rest on any field that happens to be unique, such as a name. If it rests on a whole document, the field
@@ -154,16 +163,16 @@ def _choose_ids(entry: Entry, id_paths: Collection[PartPath], variety: Mapping[P
     the number of records.
     """
 
-    def rate(part: _Part) -> tuple[object, ...]:
+    def rate(part: _Fragment) -> tuple[object, ...]:
         path, text = part
         is_varied = variety[path] >= _MIN_VARIETY
         return is_varied, _has_id_name(path), not _is_time(text), variety[path], _is_code(text)
 
-    fields = _list_plain_parts(entry)
-    ids: set[_Part] = set()
+    fields = _list_plain_fragments(entry)
+    ids: set[_Fragment] = set()
     for id_path in id_paths:
         inner_fields = [(path, text) for path, text in fields if path[: len(id_path)] == id_path != path]
-        linked = [(id_path, text) for text in list_parts(entry, id_path)]
+        linked = [(id_path, text) for text in list_fragments(entry, id_path)]
         is_document = bool(inner_fields) and not all(_TIME.fullmatch(text) for _, text in linked)
         ids.update([max(inner_fields, key=rate)] if is_document else linked)
 
@@ -175,10 +184,10 @@ def _choose_ids(entry: Entry, id_paths: Collection[PartPath], variety: Mapping[P
     return ids.union(own_ids[:1])
 
 
-def _list_plain_parts(entry: Entry) -> list[_Part]:
+def _list_plain_fragments(entry: Entry) -> list[_Fragment]:
     """Return the parts that may be an id, without their own words. A short word in binary data is rather a number."""
     binary_roots = {root for root, text in iter_texts(entry) if is_binary(_encode(text))}
-    parts = [(path, text) for path, text in iter_parts(entry) if _PLAIN_ID.fullmatch(text)]
+    parts = [(path, text) for path, text in iter_fragments(entry) if _PLAIN_ID.fullmatch(text)]
     paths = {path for path, _ in parts}
     joined_words = {(path[:-2], word) for path, text in parts if "-" in path[-2:-1] for word in re.split("[-_]", text)}
     return [
@@ -189,7 +198,7 @@ def _list_plain_parts(entry: Entry) -> list[_Part]:
     ]
 
 
-def _has_id_name(path: PartPath) -> bool:
+def _has_id_name(path: FragmentPath) -> bool:
     return _ID_NAME.search(str(path[-1])) is not None
 
 
@@ -221,14 +230,14 @@ def _find_spans(entry: Entry, text: str) -> Iterator[_Span]:
             start = content.find(data, start + 1)
 
 
-def _find_spans_at(entry: Entry, text: str, path: PartPath) -> Iterator[_Span]:
+def _find_spans_at(entry: Entry, text: str, path: FragmentPath) -> Iterator[_Span]:
     """Yield the occurrences of a text that fill a whole field, or whose replacement changes the part at a path."""
-    usual_parts = list_parts(entry, path)
+    usual_parts = list_fragments(entry, path)
     fields = _list_fields(entry)
     for span in _find_spans(entry, text):
         # A digit in front keeps a number valid, and changes its value.
         changed = _replace_spans(entry, [span], {span.text: re.sub(rb"(?=[0-9.])", b"1", span.text, count=1)})
-        parts = list_parts(changed, path)
+        parts = list_fragments(changed, path)
         if span.text == fields[span.field] or (len(parts) == len(usual_parts) and parts != usual_parts):
             yield span
 
@@ -252,8 +261,8 @@ def _replace_spans(entry: Entry, spans: Sequence[_Span], new_ids: Mapping[bytes,
     return Entry("", key, value, headers)
 
 
-def _collect_ids(records: Sequence[Input], path: PartPath) -> set[str]:
-    return {text for record in records for text in list_parts(record.entry, path)}
+def _collect_ids(records: Sequence[Input], path: FragmentPath) -> set[str]:
+    return {text for record in records for text in list_fragments(record.entry, path)}
 
 
 def _list_fields(entry: Entry) -> list[bytes | None]:

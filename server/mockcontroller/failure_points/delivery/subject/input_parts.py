@@ -9,8 +9,8 @@ from fractions import Fraction
 from itertools import count, cycle, pairwise
 
 from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, PARTS_BEFORE_POINT
+from mockcontroller.failure_points.delivery.model.fragments import decode_text
 from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
-from mockcontroller.failure_points.delivery.model.parts import decode_text
 from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
 
 Parts = list[list[InputRecord]]

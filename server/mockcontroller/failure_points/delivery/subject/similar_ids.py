@@ -10,7 +10,7 @@ from datetime import date
 from itertools import chain, count
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.parts import decode_text, parse_json
+from mockcontroller.failure_points.delivery.model.fragments import decode_text, parse_json
 
 _DIGITS = string.digits.encode()
 _LOWERCASE = string.ascii_lowercase.encode()

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.model.fragments import list_fragments
 from mockcontroller.failure_points.delivery.model.ledger import NO_OFFSET, Entry, Input, Ledger, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples
-from mockcontroller.failure_points.delivery.model.parts import list_parts
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 
 if TYPE_CHECKING:
@@ -59,7 +59,7 @@ def find_tracing_gap(baseline: Baseline) -> str | None:
 
 def _shares_id(call: Input, baseline: Baseline) -> bool:
     for source, link in baseline.call_links.items():
-        inputs = baseline.traces.likely_indexes[source].list_inputs(list_parts(call.entry, link.input_path))
+        inputs = baseline.traces.likely_indexes[source].list_inputs(list_fragments(call.entry, link.input_path))
         if any(record.topic != ACCEPTED_CALLS for record in inputs):
             return True
     return False
@@ -68,7 +68,7 @@ def _shares_id(call: Input, baseline: Baseline) -> bool:
 def _read_id(call: Input, baseline: Baseline) -> object:
     """Return the parts of a line that the outputs repeat. The rest of the line may vary, as a time does."""
     links = filter(None, (baseline.call_links.get(source) for source in baseline.outputs.sources))
-    return tuple(frozenset(list_parts(call.entry, link.input_path)) for link in links)
+    return tuple(frozenset(list_fragments(call.entry, link.input_path)) for link in links)
 
 
 def _format(entries: list[Entry]) -> str:

@@ -11,9 +11,9 @@ from collections.abc import Collection, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
+from mockcontroller.failure_points.delivery.model.fragments import FragmentPath, iter_fragments
 from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.model.output import mask_numbers
-from mockcontroller.failure_points.delivery.model.parts import PartPath, iter_parts
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.input_index import InputIndex
@@ -88,9 +88,9 @@ def select_altered(changes: Sequence[Change], source: str, run: ComparedRun) -> 
     ]
 
 
-def _list_copied_paths(output: Entry, index: InputIndex) -> set[PartPath]:
-    input_texts = {text for origin in index.find_origins(output) for _, text in iter_parts(origin.entry)}
-    return {path for path, text in iter_parts(output) if text in input_texts}
+def _list_copied_paths(output: Entry, index: InputIndex) -> set[FragmentPath]:
+    input_texts = {text for origin in index.find_origins(output) for _, text in iter_fragments(origin.entry)}
+    return {path for path, text in iter_fragments(output) if text in input_texts}
 
 
 def _shows_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:

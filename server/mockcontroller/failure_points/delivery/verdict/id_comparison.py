@@ -22,9 +22,9 @@ from functools import cache
 from itertools import filterfalse
 from typing import TYPE_CHECKING, NamedTuple
 
+from mockcontroller.failure_points.delivery.model.fragments import iter_fragments
 from mockcontroller.failure_points.delivery.model.input_index import InputIndex, Mention
 from mockcontroller.failure_points.delivery.model.output import mask_numbers, quote_text
-from mockcontroller.failure_points.delivery.model.parts import iter_parts
 from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
 
 if TYPE_CHECKING:
@@ -252,5 +252,5 @@ class _IdComparison:
     def _is_batch(self, ids: frozenset[str]) -> bool:
         origins = self._index.list_inputs(ids)
         # One input may name the others, as a refund names its payment.
-        has_single_cause = any(ids <= {text for _, text in iter_parts(record.entry)} for record in origins)
+        has_single_cause = any(ids <= {text for _, text in iter_fragments(record.entry)} for record in origins)
         return not has_single_cause and len({record.topic for record in origins}) == 1

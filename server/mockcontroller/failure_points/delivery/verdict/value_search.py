@@ -9,16 +9,16 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.ledger import Entry
-from mockcontroller.failure_points.delivery.model.parts import (
+from mockcontroller.failure_points.delivery.model.fragments import (
     KEY,
     VALUE,
-    PartPath,
+    FragmentPath,
     decode_text,
     iter_nodes,
     iter_texts,
     parse_json,
 )
+from mockcontroller.failure_points.delivery.model.ledger import Entry
 
 _WORD = re.compile(rb"[0-9A-Za-z]+")
 _SMALL_NUMBER = re.compile(rb"[0-9]{1,3}")
@@ -109,7 +109,7 @@ class _Content:
         return any(node == content for _, node in self.nodes)
 
 
-def _join_fields(nodes: Iterable[tuple[PartPath, object]]) -> bytes:
+def _join_fields(nodes: Iterable[tuple[FragmentPath, object]]) -> bytes:
     return " ".join(node for _, node in nodes if isinstance(node, str)).encode("utf-8", "replace")
 
 

@@ -10,9 +10,9 @@ import trio
 
 from mockcontroller.failure_points.delivery.model.arrival import Arrival
 from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
+from mockcontroller.failure_points.delivery.model.fragments import VALUE
 from mockcontroller.failure_points.delivery.model.ledger import Input, StopReason
 from mockcontroller.failure_points.delivery.model.links import Link
-from mockcontroller.failure_points.delivery.model.parts import VALUE
 from mockcontroller.failure_points.delivery.run.receipts import Receipts
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
 from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch

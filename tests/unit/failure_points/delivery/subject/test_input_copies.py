@@ -8,9 +8,9 @@ from datetime import datetime
 import pytest
 
 from kafkaproto.records import Header
+from mockcontroller.failure_points.delivery.model.fragments import KEY, VALUE
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import find_link
-from mockcontroller.failure_points.delivery.model.parts import KEY, VALUE
 from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs, copy_inputs
 
 ID = ("value", "id")

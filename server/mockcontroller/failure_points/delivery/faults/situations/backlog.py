@@ -25,8 +25,8 @@ from mockcontroller.failure_points.delivery.subject.input_copies import CopyErro
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
     from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
+    from mockcontroller.failure_points.delivery.model.fragments import FragmentPath
     from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
-    from mockcontroller.failure_points.delivery.model.parts import PartPath
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
@@ -208,7 +208,7 @@ def _list_work(ledger: Ledger, work_topics: Collection[str]) -> list[Input]:
     return [record for record in ledger.input_records if record.topic in work_topics]
 
 
-def _list_id_paths(outputs: Mapping[str, TracedOutput]) -> list[PartPath]:
+def _list_id_paths(outputs: Mapping[str, TracedOutput]) -> list[FragmentPath]:
     return list(dict.fromkeys(output.link.input_path for output in outputs.values()))
 
 

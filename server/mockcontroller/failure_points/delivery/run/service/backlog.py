@@ -128,7 +128,7 @@ class BacklogReader:
         cursor = self._cursors[topic.topic_id, index]
         while cursor.next_offset < end_offset:
             try:
-                part, _ = await self._reader.read_part(topic, index, cursor.next_offset)
+                part, _ = await self._reader.read_chunk(topic, index, cursor.next_offset)
             except BatchError:
                 # The ledger reports such a topic as not checked.
                 cursor.next_offset = end_offset

@@ -13,14 +13,14 @@ from mockcontroller.failure_points.delivery.model.output import mask_numbers
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry
 
-PartPath = tuple[str | int, ...]
+FragmentPath = tuple[str | int, ...]
 """The place of a part in a record. ``("value", "order", 0)`` is the first word of the JSON field ``order``.
 
 All elements of a JSON array have the same path, since their position depends on the size of a batch.
 """
 
-KEY: PartPath = ("key",)
-VALUE: PartPath = ("value",)
+KEY: FragmentPath = ("key",)
+VALUE: FragmentPath = ("value",)
 
 _WORD = re.compile(r"[^\W_]+")
 _COMPOUND = re.compile(r"\b[^\W_]+(?:[-_][^\W_]+)+")
@@ -30,22 +30,22 @@ _MAX_DEPTH = 16
 """This limits the work for one record. An id is rarely nested more deeply."""
 
 
-def iter_parts(entry: Entry, max_words: int | None = None) -> Iterator[tuple[PartPath, str]]:
+def iter_fragments(entry: Entry, max_words: int | None = None) -> Iterator[tuple[FragmentPath, str]]:
     """Yield each part of a record that is not empty, with its path. ``max_words`` applies to each text in it."""
     for root, text in iter_texts(entry):
-        yield from _iter_parts_of_node(text, root, max_words)
+        yield from _iter_node_fragments(text, root, max_words)
 
 
 def iter_tokens(node: object) -> Iterator[str]:
     """Yield the parts of a text or of parsed JSON, without their paths."""
-    return (text for _, text in _iter_parts_of_node(node, VALUE, max_words=None))
+    return (text for _, text in _iter_node_fragments(node, VALUE, max_words=None))
 
 
-def list_parts(entry: Entry, path: PartPath) -> list[str]:
+def list_fragments(entry: Entry, path: FragmentPath) -> list[str]:
     """Return the texts at a path. Only an array or a repeated header has several."""
     if path in (KEY, VALUE):
         return [text for root, text in iter_texts(entry) if root == path]
-    return [text for other_path, text in iter_parts(entry) if other_path == path]
+    return [text for other_path, text in iter_fragments(entry) if other_path == path]
 
 
 def collect_plain_words(text: str) -> set[str]:
@@ -53,7 +53,7 @@ def collect_plain_words(text: str) -> set[str]:
     return set(_PLAIN_WORD.findall(mask_numbers(text)))
 
 
-def iter_texts(entry: Entry) -> Iterator[tuple[PartPath, str]]:
+def iter_texts(entry: Entry) -> Iterator[tuple[FragmentPath, str]]:
     """Yield the key, the value and each header of a record, unless they are empty."""
     headers = [(("headers", name), data) for name, data in entry.headers]
     for path, data in [(KEY, entry.key), (VALUE, entry.value), *headers]:
@@ -61,7 +61,7 @@ def iter_texts(entry: Entry) -> Iterator[tuple[PartPath, str]]:
             yield path, decode_text(data)
 
 
-def iter_nodes(node: object, path: PartPath) -> Iterator[tuple[PartPath, object]]:
+def iter_nodes(node: object, path: FragmentPath) -> Iterator[tuple[FragmentPath, object]]:
     """Yield a text. If the text is JSON, also yield its objects, arrays and fields, which may contain JSON again."""
     yield path, node
     if len(path) > _MAX_DEPTH:
@@ -95,14 +95,16 @@ def _looks_like_json(text: str) -> bool:
     return text.lstrip().startswith(("{", "["))
 
 
-def _iter_parts_of_node(root: object, root_path: PartPath, max_words: int | None) -> Iterator[tuple[PartPath, str]]:
+def _iter_node_fragments(
+    root: object, root_path: FragmentPath, max_words: int | None
+) -> Iterator[tuple[FragmentPath, str]]:
     for path, node in iter_nodes(root, root_path):
         if isinstance(node, str) and node:
             yield path, node
             yield from _iter_words(node, path, max_words)
 
 
-def _iter_words(text: str, path: PartPath, max_words: int | None) -> Iterator[tuple[PartPath, str]]:
+def _iter_words(text: str, path: FragmentPath, max_words: int | None) -> Iterator[tuple[FragmentPath, str]]:
     if _WORD.fullmatch(text) or parse_json(text) is not None:
         return
     for index, word in enumerate(islice(_WORD.finditer(text), max_words)):
