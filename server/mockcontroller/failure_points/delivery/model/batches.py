@@ -1,7 +1,7 @@
-"""Splits a record that holds several inputs into its items.
+"""Splits an output record that holds the results of several inputs (a *batch*) into one item for each input.
 
-A fault changes which inputs share a batch. An item is the record as it would be with only one of those inputs, so the
-items of a correct application are the same in each run.
+A fault changes which inputs share a batch, so whole batches cannot be compared between runs. An *item* is the record as
+it would be with only one of those inputs. The items of a correct application are therefore the same in each run.
 """
 
 from __future__ import annotations
@@ -15,19 +15,20 @@ from mockcontroller.failure_points.delivery.model.fragments import iter_tokens, 
 
 
 class Item(NamedTuple):
-    """The part of a batch that belongs to one input."""
+    """What a batch would contain if only one of its inputs were in it."""
 
     ids: list[str]
     text: str
-    """The element, with whatever the batch has around its elements, such as a header."""
+    """The element together with whatever the batch has around its elements, such as the header line of a CSV text."""
     element: str
-    """The line, or the innermost element of an array, that has the id."""
+    """The line, or the innermost element of a JSON array, that contains the input's id."""
 
 
 def split_batch(value: str, ids: Collection[str], read_ids: Callable[[str], list[str]]) -> list[Item]:
-    """Return the items of a JSON array or of a text with several lines, and none for any other value.
+    """Return the items of a value that has a JSON array or several lines. Any other value is not split.
 
-    ``ids`` are those of the whole record, and ``read_ids`` returns those of a part of its value.
+    ``ids`` are the input ids that the whole record contains. ``read_ids`` returns the input ids in a piece of the
+    value.
     """
     if "[" not in value and "\n" not in value:
         return []
@@ -46,9 +47,9 @@ def _split_lines(value: str, read_ids: Callable[[str], list[str]]) -> list[Item]
 
 
 def _iter_json_items(node: object, ids: Collection[str]) -> Iterator[tuple[object, object]]:
-    """Yield a copy of a node for each array element that has an id, without the other such elements.
+    """Yield a copy of a JSON node for each array element that has an id, leaving out the other elements with ids.
 
-    Each copy comes with its element, or with ``None`` if the node has its ids outside any array.
+    Each copy is paired with the element that it keeps, or with ``None`` if the node has its ids outside any array.
     """
     if isinstance(node, list):
         others = [child for child in node if not _has_id(child, ids)]

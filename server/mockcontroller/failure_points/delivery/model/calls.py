@@ -1,7 +1,9 @@
-"""The calls to a dependency, and which of them are the work on a record.
+"""Describes the application's calls to a dependency, and tells which of these calls process a record.
 
-A *call* is what a connection sends until it gets a response. Nothing is parsed, and the data may be encrypted. So only
-its size tells a pool's check or a poll from the work: the application also sends those while it has nothing to do.
+A *dependency call* is one round trip: the data that a connection sends until it gets a response. The runner does not
+parse that data, which may be encrypted. So only the size of a call distinguishes the *work* on a record from a
+connection pool's health check or a poll. Checks and polls are recognized because the application also sends calls of
+their sizes while it has nothing to do.
 """
 
 from __future__ import annotations
@@ -20,11 +22,11 @@ if TYPE_CHECKING:
 
 _MAX_UNUSUAL_CALLS = 3
 _BATCH_CALLS = 3
-"""A batch usually takes a begin, a write and a commit."""
+"""The number of dependency calls that one batch usually takes: a begin, a write and a commit."""
 
 
 class Phase(enum.Enum):
-    """When a call was made."""
+    """The stage of the application's life in which a dependency call was made."""
 
     STARTUP = enum.auto()
     """Before the application has got any input."""
@@ -32,25 +34,32 @@ class Phase(enum.Enum):
     IDLE = enum.auto()
     """After the application's last read, write or commit."""
     SHUTDOWN = enum.auto()
-    """After the stop of an application that had nothing left to flush. With TLS, even a close gets a response."""
+    """After the runner has stopped an application that had nothing left to flush.
+
+    With TLS, even closing a connection gets a response, and so looks like a call.
+    """
 
 
 @dataclass(eq=False)
 class Call:
-    """One call. ``size`` is that of its first data, which is all that is known when a fault must decide."""
+    """One round trip from the application to a dependency.
+
+    ``size`` counts only the first data that arrives, since nothing more is known when the runner must decide whether to
+    inject a fault.
+    """
 
     size: int
     time: float
     phase: Phase
     has_response: bool = False
     previous_size: int | None = None
-    """The size of the previous call on its connection."""
+    """The size of the previous call on the same connection."""
     route: str | None = None
-    """The kind of a request to ``--output-http``."""
+    """For a request to ``--output-http``, the method and the path without ids, as in ``PUT:/orders/*``."""
     peer: str = ""
-    """The client's address, as for a request to Kafka."""
+    """The address of the application's end of the connection, in the same form as for a request to Kafka."""
     wall_time: float = field(default_factory=read_wall_clock)
-    """The time of the call on the clock of the requests to Kafka. ``time`` is on the clock of the event loop."""
+    """The time of the call in seconds since 1970, as for Kafka requests. ``time`` uses the event loop's clock."""
 
 
 class CallLog(NamedTuple):
@@ -59,11 +68,14 @@ class CallLog(NamedTuple):
     dependency: Dependency
     calls: Sequence[Call]
     invalid_count: int = 0
-    """The requests to ``--output-http`` that were not plain HTTP/1."""
+    """The number of requests to ``--output-http`` that were not plain HTTP/1."""
     undecoded_encodings: Sequence[str] = ()
     """The values of ``Content-Encoding`` with which a request to ``--output-http`` could not be decoded."""
     statuses: Mapping[tuple[str, int | None], int] = MappingProxyType({})
-    """The number of responses of ``--output-http`` for each route and status. A target may also send no response."""
+    """The number of responses of ``--output-http`` for each route and status.
+
+    The status is ``None`` if the server to which the request was forwarded sent no response.
+    """
 
 
 class CallProfile(NamedTuple):
@@ -72,28 +84,40 @@ class CallProfile(NamedTuple):
     routine_sizes: Collection[int] = ()
     """The sizes of the calls that the application also makes without input."""
     closing_sizes: Collection[int] = ()
-    """The sizes of the calls that never get a response."""
+    """The sizes of the calls that never get a response, such as the message that closes a connection."""
     work_count: int = 0
     later_record: range = range(0)
-    """The numbers of the calls that process a record in the middle of the input, or else the last batch."""
+    """The numbers of the calls that process one record in the middle of the input.
+
+    If the application makes far fewer calls than it has records, these are the numbers of the calls for the last batch.
+    """
     unusual_calls: Sequence[int] = ()
-    """The numbers of later calls whose size differs much from those calls, as with the commit of many inserts."""
+    """The numbers of the calls after ``later_record`` whose sizes differ much from those in ``later_record``.
+
+    An example is the single commit that follows many inserts.
+    """
     routes: Sequence[str] = ()
     longest_pause_s: float = 0.0
-    """A fault lasts this much longer, so that it meets the work even if an unknown check has triggered it."""
+    """The longest time between two calls that process records, in seconds.
+
+    An outage is extended by this time. So the outage still hits the processing of a record, even if a health check that
+    was mistaken for such work has triggered the outage.
+    """
 
     def is_work(self, call: Call) -> bool:
-        """Whether a call has a number, by which a fault can select it."""
+        """Return whether a call processes a record. Only these calls are numbered, so that a fault can select one."""
         if call.phase is not Phase.WORK or call.size in self.closing_sizes:
             return False
-        # A commit looks the same after a check and after a write.
+        # A database commit looks the same after a health check and after a write, so the previous call counts too.
         return any(size is not None and size not in self.routine_sizes for size in (call.size, call.previous_size))
 
 
 def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool = False) -> CallProfile:
-    """Return the profile of runs that have each processed that many records.
+    """Return the profile of one dependency, from the logs of runs that have each processed ``record_count`` records.
 
-    If a service ``is_called``, its first record is a part of its start, since only the response shows that input.
+    ``is_called`` means that the service gets its input as incoming calls of ``--input-command``. The runner learns of
+    such an input only from the response, so the work on the first input is logged as startup. The sizes of the startup
+    calls are then not treated as routine.
     """
     profile = CallProfile()
     # The requests to --output-http are the output itself.
@@ -117,7 +141,10 @@ def build_profile(logs: Sequence[CallLog], record_count: int, *, is_called: bool
 
 
 def _collect_startup_sizes(calls: Sequence[Call], record_count: int) -> set[int]:
-    """A pool opens further connections at any time. But what the start shares with most records is work."""
+    """Return the sizes of the startup calls, which count as routine since a pool may open connections at any time.
+
+    A size is left out if it also occurs for most records, because calls of that size process records.
+    """
     work_counts = Counter(call.size for call in calls if call.phase is Phase.WORK)
     return {call.size for call in calls if call.phase is Phase.STARTUP and 2 * work_counts[call.size] <= record_count}
 
@@ -131,14 +158,19 @@ def _list_unusual_calls(work: Sequence[Call], later_record: range) -> list[int]:
     first_numbers: dict[object, int] = {}
     for number in range(later_record.start, len(work) + 1):
         call = work[number - 1]
-        # A begin is as small as a commit, but does not follow a write.
+        # A transaction's begin is as small as its commit. The size of the previous call tells them apart, since only
+        # the commit follows a write.
         magnitudes = (call.size.bit_length(), (call.previous_size or 0).bit_length())
         first_numbers.setdefault(magnitudes, number)
     return [number for number in first_numbers.values() if number not in later_record][:_MAX_UNUSUAL_CALLS]
 
 
 def _locate_later_record(work_count: int, record_count: int) -> range:
-    """Count from the end, since the first records take further calls to connect and to prepare statements."""
+    """Return the numbers of the calls that process a record in the middle of the input, or else the last batch.
+
+    The position is counted from the end, since the first records take further calls to connect and to prepare
+    statements.
+    """
     end = work_count + 1
     calls_per_record = round(work_count / max(record_count, 1))
     if not calls_per_record:

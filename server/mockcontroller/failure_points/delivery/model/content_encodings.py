@@ -31,7 +31,7 @@ def decode_body(body: bytes, content_encoding: str) -> bytes | None:
 
 
 def _inflate(body: bytes) -> bytes:
-    """Clients mix up gzip, zlib and raw deflate data, so each is accepted under the other's name."""
+    """Decompress gzip, zlib or raw deflate data, whichever the header names, since clients mix these formats up."""
     if body.startswith(_GZIP_MAGIC):
         return gzip.decompress(body)
     try:

@@ -10,14 +10,17 @@ if TYPE_CHECKING:
 
 
 class Copy(NamedTuple):
-    """A ``record`` that equals its ``original`` apart from its id and its key. It has no place until it is written."""
+    """A generated input ``record`` that equals its ``original`` apart from its id and its key.
+
+    The record has no partition or offset until the runner writes it.
+    """
 
     record: Input
     original: Input
 
 
 class TracedOutput(NamedTuple):
-    """An output with a certain link, and the ids that reach it without faults."""
+    """The certain link of one output, and the ids of the inputs that reach this output in the baseline."""
 
     link: Link
     ids: frozenset[str]

@@ -13,7 +13,10 @@ from mockcontroller.failure_points.cases.points import DEPENDENCY_APIS, HTTP_API
 
 
 class Dependency(NamedTuple):
-    """A server outside Kafka that the application calls. Without a ``target``, the runner stands in for it."""
+    """A server outside Kafka that the application calls, such as a database or an HTTP API.
+
+    The runner listens on ``listen`` and forwards to ``target``. Without a ``target``, the runner responds itself.
+    """
 
     api: str
     """The name of the dependency in a case, as in ``outage@Dependency#1``."""
@@ -31,7 +34,7 @@ class Dependency(NamedTuple):
 
 
 def parse_dependencies(entries: Sequence[str], output_http: object) -> list[Dependency]:
-    """Return the dependencies of both options. Raises `OptionError`."""
+    """Return the dependencies that ``--dependency`` and ``--output-http`` name. Raises `OptionError`."""
     if len(entries) > len(DEPENDENCY_APIS):
         raise OptionError(f"--dependency: may be given at most {len(DEPENDENCY_APIS)} times")
     pairs = zip(DEPENDENCY_APIS, entries, strict=False)
@@ -58,7 +61,7 @@ def list_aliases(address: Address) -> list[Address]:
 
 
 def _parse_entry(api: str, text: str, option: str) -> Dependency:
-    # A URL is not quoted, since it may have a password.
+    # The error message does not repeat a URL, since a URL may contain a password.
     if text.count("=") != 1 or "/" in text or "@" in text:
         example = "127.0.0.1:18080=127.0.0.1:8080" if api == HTTP_API else "127.0.0.1:15432=127.0.0.1:5432"
         raise OptionError(f"{option}: expected LISTEN=TARGET, as in {example}")

@@ -1,4 +1,4 @@
-"""Splits a record into the parts that an application may copy: key, value, headers, JSON fields and words."""
+"""Splits a record into the *fragments* that an application may copy: key, value, headers, JSON fields and words."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry
 
 FragmentPath = tuple[str | int, ...]
-"""The place of a part in a record. ``("value", "order", 0)`` is the first word of the JSON field ``order``.
+"""The place of a fragment in a record. ``("value", "order", 0)`` is the first word of the JSON field ``order``.
 
 All elements of a JSON array have the same path, since their position depends on the size of a batch.
 """
@@ -24,32 +24,35 @@ VALUE: FragmentPath = ("value",)
 
 _WORD = re.compile(r"[^\W_]+")
 _COMPOUND = re.compile(r"\b[^\W_]+(?:[-_][^\W_]+)+")
-"""An id such as ``ORD-17``, whose words alone may occur anywhere."""
+"""Matches an id of several words, such as ``ORD-17``. Each of those words alone may also occur in other records."""
 _PLAIN_WORD = re.compile(r"\b[^\W\d_]{3,}\b")
 _MAX_DEPTH = 16
-"""This limits the work for one record. An id is rarely nested more deeply."""
+"""How deeply nested JSON is searched. The limit bounds the work for one record, and an id is rarely any deeper."""
 
 
 def iter_fragments(entry: Entry, max_words: int | None = None) -> Iterator[tuple[FragmentPath, str]]:
-    """Yield each part of a record that is not empty, with its path. ``max_words`` applies to each text in it."""
+    """Yield the path and the text of each fragment of a record that is not empty.
+
+    ``max_words`` limits how many words are taken from each text in the record.
+    """
     for root, text in iter_texts(entry):
         yield from _iter_node_fragments(text, root, max_words)
 
 
 def iter_tokens(node: object) -> Iterator[str]:
-    """Yield the parts of a text or of parsed JSON, without their paths."""
+    """Yield the fragments of a text or of parsed JSON, without their paths."""
     return (text for _, text in _iter_node_fragments(node, VALUE, max_words=None))
 
 
 def list_fragments(entry: Entry, path: FragmentPath) -> list[str]:
-    """Return the texts at a path. Only an array or a repeated header has several."""
+    """Return the fragments of a record at one path. Only a JSON array or a repeated header gives several."""
     if path in (KEY, VALUE):
         return [text for root, text in iter_texts(entry) if root == path]
     return [text for other_path, text in iter_fragments(entry) if other_path == path]
 
 
 def collect_plain_words(text: str) -> set[str]:
-    """Return the words of a text that are no part of an id, a number or a time."""
+    """Return the words of a text that have at least three letters, and do not belong to an id, a number or a time."""
     return set(_PLAIN_WORD.findall(mask_numbers(text)))
 
 
@@ -62,7 +65,10 @@ def iter_texts(entry: Entry) -> Iterator[tuple[FragmentPath, str]]:
 
 
 def iter_nodes(node: object, path: FragmentPath) -> Iterator[tuple[FragmentPath, object]]:
-    """Yield a text. If the text is JSON, also yield its objects, arrays and fields, which may contain JSON again."""
+    """Yield a node with its path, and then each object, array and field that is nested in the node.
+
+    A string that contains JSON is parsed and searched too, at any level.
+    """
     yield path, node
     if len(path) > _MAX_DEPTH:
         return
@@ -77,7 +83,10 @@ def iter_nodes(node: object, path: FragmentPath) -> Iterator[tuple[FragmentPath,
 
 
 def parse_json(text: str) -> object:
-    """Return a JSON object or array, or else ``None``. Numbers become text, so that 7, 7.0 and "7" are equal."""
+    """Parse a text that is a JSON object or array. Return ``None`` for any other text.
+
+    Numbers become strings, so that 7, 7.0 and "7" are equal.
+    """
     if not _looks_like_json(text):
         return None
     try:
@@ -87,7 +96,7 @@ def parse_json(text: str) -> object:
 
 
 def decode_text(data: bytes) -> str:
-    """Return bytes as text without losing any, so that binary parts can be compared too."""
+    """Return bytes as text without losing any, so that binary fragments can be compared too."""
     return data.decode("utf-8", "surrogateescape")
 
 

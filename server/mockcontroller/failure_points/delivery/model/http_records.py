@@ -1,4 +1,4 @@
-"""Turns a request to ``--output-http`` into records. The key of each is the method and the target."""
+"""Turns a request to ``--output-http`` into records, whose key is the request's method and target (path and query)."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ _FIXED_SEGMENT = re.compile(r"[A-Za-z_.:-]*(?:v[0-9])?")
 _COUNT_NAME = re.compile(r"(?:\w+_)?count|\w*Count|batch_size|batchSize|size|length")
 _SEPARATOR = re.compile(rb"[^\w.-]")
 _DOCUMENT_STARTS = (b"<", b"--")
-"""The lines of XML and of a multipart body are not items."""
+"""How an XML or a multipart body begins. The lines of such a body are not the items of a batch."""
 
 
 def name_route(key: bytes) -> str:
@@ -21,13 +21,17 @@ def name_route(key: bytes) -> str:
 
 
 def split_request(key: bytes, body: bytes) -> list[Record]:
-    """Return a record for the body, or for each item of a batch, since a fault regroups the batches."""
+    """Return one record for the body of an HTTP request, or one record for each item if the body is a batch.
+
+    A batch is split because a fault changes which items share a request.
+    """
     try:
         items = [item for document in _parse_documents(body) for item in _list_items(document)]
         values = [json.dumps(item, ensure_ascii=False, sort_keys=True).encode() for item in items]
     except (ValueError, RecursionError):
         values = _split_text(body)
-    # An empty list can be the new value of whatever an id or a query names.
+    # An empty batch gives no record, but only in a POST to a collection. If the URL has an id or a query, an empty list
+    # may be the new value of the resource that the URL names.
     is_collection = key.startswith(b"POST ") and b"?" not in key and "*" not in name_route(key)
     is_empty_batch = is_collection and not values and body.strip()
     return [] if is_empty_batch else [Record(value, key=key) for value in values or [body]]
@@ -38,7 +42,7 @@ def _split_text(body: bytes) -> list[bytes]:
     if not is_text or body.lstrip().startswith(_DOCUMENT_STARTS):
         return [body]
     lines = body.strip().splitlines()
-    # Unlike the lines of a letter, those of a batch have one form.
+    # The lines of a batch all have the same form, unlike those of free text such as an email.
     first_separators = {tuple(_SEPARATOR.findall(line)[:1]) for line in lines}
     return lines if len(first_separators) == 1 else [body]
 
@@ -51,7 +55,11 @@ def _parse_documents(body: bytes) -> list[object]:
 
 
 def _list_items(document: object) -> list[object]:
-    """Split an array, or an object around its only array of objects. Items keep the other fields, except a count."""
+    """Return the items of a JSON batch: an array, or an object that contains exactly one array of objects.
+
+    For an object, each item is a copy of the object with only one element in the array, and without any field that
+    holds a count. A document that is no batch is its own only item.
+    """
     if isinstance(document, list):
         return document
     if not isinstance(document, dict):
@@ -59,7 +67,7 @@ def _list_items(document: object) -> list[object]:
     names = [name for name, field in document.items() if _has_objects(field)]
     names = [name for name in names if isinstance(document[name], list)] or names
     if len(document) == 1 and not names:
-        # A batch of plain values, or an empty one.
+        # The object's only field may be a batch of plain values, or an empty batch.
         names = [name for name, field in document.items() if isinstance(field, list)]
     if len(names) != 1:
         return [document]

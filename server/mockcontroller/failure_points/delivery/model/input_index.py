@@ -20,32 +20,34 @@ from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 
 
 class Mention(NamedTuple):
-    """One occurrence of an id in an output.
+    """One occurrence of an input's id in an output record.
 
-    The other fields are the *context*, which tells the records of one input apart, such as its debit and its credit.
+    The fields other than ``id`` are the *context*. The context distinguishes several output records of the same input,
+    such as the debit and the credit of one transfer.
     """
 
     id: str
     text: str = ""
-    """The compared text of the record, or in a batch the input's own item."""
+    """The compared text of the record. If the record is a batch, this is only the item of this input."""
     element: str = ""
-    """That text without whatever a batch has around its items."""
+    """The same as ``text``, but without whatever a batch has around its elements, such as a header line."""
     position: int = 0
-    """The number of ids before this one in that text."""
+    """The number of ids that come before this id in ``text``."""
     batch_key: bytes | None = None
 
 
 class InputIndex:
-    """The inputs of one run by their ids. An index without a link finds no input.
+    """Looks up the inputs of one run by their ids, and finds those ids in the records of one output.
 
-    The lines of ``--input-command`` have another form than records, and so have their own ``call_link``.
+    ``link`` says where the id is in an input record and in an output record. The lines that ``--input-command`` prints
+    have another form than records, and so have their own ``call_link``. An index with neither link finds no input.
     """
 
     def __init__(self, link: Link | None, inputs: Sequence[Input], call_link: Link | None = None) -> None:
         links = list(filter(None, (link, call_link)))
         self.has_link = bool(links)
         self.ids: dict[Input, list[str]] = {}
-        """The ids of each input that has the linked part."""
+        """The ids of each input. An input that has no fragment at the link's path is left out."""
         self._paths = list(dict.fromkeys(each.output_path for each in links))
         self._names_others = any(each.names_others for each in links)
         self._word_sets = [each.words for each in links]
@@ -79,7 +81,7 @@ class InputIndex:
         return self.list_inputs(self.find_ids(*outputs))
 
     def has_usual_words(self, output: Entry) -> bool:
-        """Return whether each plain word of a record's value occurs in the input, or in the usual output."""
+        """Return whether each plain word in a record's value also occurs in the baseline's inputs or in its output."""
         record_words = collect_plain_words(decode_text(output.value or b""))
         return all(any(word in words for words in self._word_sets) for word in record_words)
 
@@ -99,10 +101,11 @@ class InputIndex:
         return self._read_ids(Entry("", value=value.encode("utf-8", "surrogateescape")))
 
     def _read_ids(self, output: Entry) -> list[str]:
-        """Return the ids at the linked place of a record, or else those at any place.
+        """Return the ids at the link's path in an output record, or all ids in the record if it has more elsewhere.
 
-        An application that splits or merges batches may send the ids in another form. But an error message names an id
-        too, so a record with unusual words counts only for the ids at the linked place.
+        An application that splits or merges batches may send the ids in another form, and so at another path. But an
+        error message names an id too. So if a record has words that the baseline lacks, only the ids at the link's path
+        count.
         """
         texts = [text for path in self._paths if path != ANYWHERE for text in list_fragments(output, path)]
         linked_ids = [text for text in texts if text in self._inputs_by_id]
@@ -113,7 +116,8 @@ class InputIndex:
         return ids if has_further_ids and (ANYWHERE in self._paths or self.has_usual_words(output)) else linked_ids
 
     def _read_ids_anywhere(self, output: Entry) -> list[str]:
-        parts = [part for part in iter_fragments(output) if part[1] in self._inputs_by_id]
-        parts = [(path, text) for path, text in parts if not may_occur_by_chance(text)]
-        # The key of a batch is often the id of its first item, which depends on the grouping.
-        return [text for path, text in parts if path[:1] == VALUE] or [text for _, text in parts]
+        fragments = [fragment for fragment in iter_fragments(output) if fragment[1] in self._inputs_by_id]
+        fragments = [(path, text) for path, text in fragments if not may_occur_by_chance(text)]
+        # Prefer the ids in the value. The key of a batch is often the id of its first item, which depends on how the
+        # inputs are grouped.
+        return [text for path, text in fragments if path[:1] == VALUE] or [text for _, text in fragments]

@@ -1,6 +1,7 @@
-"""What has happened to the input of a run, apart from what the application has done with it.
+"""What the runner has done to the input of a run, such as deleting records or adding bad ones.
 
-These are facts about records. They name no situation, so that a new situation needs no change of the verdicts.
+The log holds facts about records, and never the name of a situation. So a new situation needs no change in the code
+that judges a run.
 """
 
 from __future__ import annotations
@@ -10,17 +11,20 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 UNDECODABLE_VALUE = b"\xff\xfe\xfdundecodable"
-"""This is neither UTF-8, Avro, Protobuf, a schema registry's frame, nor a number of Kafka's serializers."""
+"""A value that is invalid as UTF-8, Avro, Protobuf, a schema registry's frame, and a number of Kafka's serializers."""
 
 Place = tuple[str, int, int]
 """The topic, partition and offset of a record."""
 
 
 class InputLog(NamedTuple):
-    """The facts of one run. The ledger's inputs include the deleted records, and exclude the undecodable ones."""
+    """What has happened to the input records of one run.
+
+    `Ledger.inputs` includes the records that the runner has deleted, and excludes the undecodable ones.
+    """
 
     fed_topics: Collection[str] = ()
-    """The topics in which the runner has written every record."""
+    """The input topics that contain only records which the runner has written."""
     bad_keys: Collection[bytes] = ()
     """The keys of the *bad records* that the runner has added: a tombstone, and a value that cannot be decoded."""
     has_uncommitted_bad_record: bool = False
@@ -39,5 +43,5 @@ class InputLog(NamedTuple):
 
     @property
     def may_change_outputs(self) -> bool:
-        """Whether a correct application may write other texts than without faults, such as other offsets."""
+        """Whether a correct application's output may differ from the baseline, for example if it contains offsets."""
         return bool(self.bad_keys or self.deleted or self.has_markers or self.has_repetitions)

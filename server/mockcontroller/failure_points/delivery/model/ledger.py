@@ -1,7 +1,7 @@
 """The ledger of a run: its input, and what was fetched, sent, acknowledged, committed and stored.
 
-A ledger is plain data, so that verdicts need no cluster. The names of a run's topics and group differ between runs, so
-their placeholders stand for them, also inside keys and values.
+A ledger is plain data, so that verdicts need no cluster. The names of the topics and of the group differ between runs.
+So a ledger has placeholders such as ``{input_topic}`` in place of those names, also inside keys and values.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ Position = tuple[int, int]
 
 
 class Entry(NamedTuple):
-    """A record or a printed line. ``text`` is the compared part, quoted for printing."""
+    """A Kafka record or a printed line. ``text`` is what is compared between runs, quoted for printing."""
 
     text: str
     key: bytes | None = None
@@ -59,7 +59,10 @@ class Entry(NamedTuple):
 
     @property
     def content(self) -> object:
-        """What a retry repeats. Some clients give a retry a new timestamp."""
+        """The key, the value and the headers, which are the same in a retry of the record.
+
+        The timestamp is left out, since some clients give a retry a new one.
+        """
         return self.key, self.value, self.headers
 
 
@@ -71,12 +74,15 @@ class Input(NamedTuple):
 
     @property
     def identity(self) -> object:
-        """What is the same for this input in each run. A setup may choose another partition each time."""
+        """The topic, the key and the value, by which the same input is recognized in another run.
+
+        The partition is left out, since ``--setup`` may choose another one in each run.
+        """
         return self.topic, self.entry.key, self.entry.value
 
     @property
     def place(self) -> Place:
-        """Where the record is stored in its own run."""
+        """The topic, the partition and the offset at which the record is stored in the run that it belongs to."""
         return self.topic, *self.entry.position
 
 
@@ -96,7 +102,7 @@ class WriteState(enum.Enum):
 
 
 class Write(NamedTuple):
-    """The records of the ``nth`` Produce request for one partition."""
+    """The records that the ``nth`` Produce request of a run has sent to one partition."""
 
     topic: str
     topic_id: UUID | None
@@ -104,7 +110,7 @@ class Write(NamedTuple):
     state: WriteState
     nth: int
     attempt: int | None
-    """An index of `Ledger.attempts`, or none for the second instance."""
+    """The index in `Ledger.attempts` of the process that sent the request, or ``None`` for the second instance."""
     error_code: int = 0
     producer: tuple[int, int] | None = None
     """The id and the epoch of an idempotent producer."""
@@ -116,7 +122,7 @@ class Write(NamedTuple):
 
 
 class Fetch(NamedTuple):
-    """The ``offsets`` of one partition that a response has delivered. The other fields are as in `Write`."""
+    """The ``offsets`` of one partition that a Fetch response has delivered. The other fields are as in `Write`."""
 
     topic: str
     partition: int
@@ -126,14 +132,17 @@ class Fetch(NamedTuple):
 
 
 class Commit(NamedTuple):
-    """The ``offsets`` of one partition that a request has committed. The group does not get them again."""
+    """The ``offsets`` of one partition that a request has committed, so that the group does not get them again."""
 
     point: Point
     topic: str
     partition: int
     offsets: Sequence[int]
     group: str | None = None
-    """The group of an offset, which covers all earlier records. A share group acknowledges single records instead."""
+    """The consumer group, if the request has committed an offset and so covers all earlier records.
+
+    The value is ``None`` for a share group, which acknowledges single records instead.
+    """
     attempt: int | None = None
     time: float = 0.0
 
@@ -146,7 +155,7 @@ class TopicLog(NamedTuple):
     start_offsets: Mapping[int, int]
     """The log start offset of each partition, which retention and DeleteRecords raise."""
     gaps: Collection[Position]
-    """The positions inside the log that have neither a record nor a marker. Only compaction causes them."""
+    """The positions inside the log that have neither a record nor a transaction marker. Only compaction causes them."""
     has_open_transaction: bool = False
     """Whether an open transaction hides the end of the log."""
 
@@ -168,19 +177,19 @@ class ServiceStop(NamedTuple):
     unfinished: str = ""
     """What a stalled service has not finished, as a clause."""
     remedy: str = ""
-    """What usually helps in that case."""
+    """Advice for the user on what usually helps against this kind of stall."""
     may_go_on: bool = False
-    """Whether a stalled service has fetched all input and still polls, so that it may go on with further input."""
+    """Whether a stalled service has fetched all input and still polls, so that further input may make it continue."""
     was_killed: bool = False
     """Whether the service did not exit in time after SIGTERM."""
     has_late_descendants: bool = False
-    """Whether the processes that the service has started may not have got SIGTERM in time."""
+    """Whether child processes of the service still ran long after SIGTERM, and so may not have got that signal."""
     busy_request_count: int | None = None
     """The number of the service's requests until its last read, write or commit."""
     quiet_s: float = 0.0
     """How long the service had been idle when the runner stopped it."""
     has_awaited_retry: bool = False
-    """Whether the service was idle for long enough to make a usual retry."""
+    """Whether the runner has left the idle service running for long enough that a typical retry would have come."""
     startup_s: float = 0.0
     commit_wait_s: float = 0.0
     """How long the service was idle with input that it had fetched and not committed."""
@@ -188,9 +197,10 @@ class ServiceStop(NamedTuple):
 
 
 class Attempt(NamedTuple):
-    """One process of the application. If a fault or the timeout has killed it, it has no exit code.
+    """One process of the application. The process has no exit code if a fault or the timeout has killed it.
 
-    The exit code of a service after SIGTERM means nothing. It is replaced by 0 if the service was done, else by none.
+    The exit code of a service after SIGTERM means nothing. So the runner replaces that code by 0 if the service was
+    done, and by ``None`` otherwise.
     """
 
     result: ClientResult
@@ -198,14 +208,14 @@ class Attempt(NamedTuple):
     requests: Sequence[ReceivedRequest]
     stop: ServiceStop | None = None
     start_time: float = 0.0
-    """In seconds since 1970, as for a request."""
+    """When the process was started, in seconds since 1970."""
     end_time: float = 0.0
     signal_time: float | None = None
     """When the process got SIGTERM, or none if it got no such signal."""
 
 
 class SecondInstanceLog(NamedTuple):
-    """How the second process of a service has ended."""
+    """How the second instance of a service, which runs beside the first with ``--instances 2``, has ended."""
 
     was_killed: bool = False
     """Whether the process did not exit in time after SIGTERM."""
@@ -228,15 +238,21 @@ class Ledger:
     committed: Mapping[str, Collection[Position]]
     """By topic, the records that the application's groups would not get again."""
     logs: Mapping[str, TopicLog]
-    """The named topics, and all that the application has read or written, unless they are deleted or unreadable."""
+    """The log of each topic that the options name, or that the application has read or written.
+
+    Topics that are deleted or unreadable are left out.
+    """
     unreadable: Mapping[str, str]
-    """By topic, why its records could not be decoded."""
+    """For each unreadable topic, the reason why its records could not be decoded."""
     lines: Sequence[Entry]
-    """The lines of ``--output-command``, or else the printed lines if they may be the output."""
+    """The lines that ``--output-command`` has printed.
+
+    Without that option, these are the lines that the application has printed, if they may be its output.
+    """
     input_topics: Collection[str]
     outputs: Outputs
     has_refetched: bool = False
-    """Whether the application got a record twice, from the input or a topic between two stages."""
+    """Whether the application has fetched any record twice, from an input topic or a topic between two stages."""
     endless_topics: Collection[str] = ()
     """The topics that a service goes on writing without input, as for a heartbeat."""
     missing_topics: Collection[str] = ()
@@ -244,22 +260,28 @@ class Ledger:
     notes: Sequence[str] = ()
     """Sentences about how the runner has adapted to the application."""
     before_rerun: Ledger | None = None
-    """If the application ran once more without faults, the ledger until then."""
+    """If the run ended with a rerun, the ledger as it was before that rerun.
+
+    A *rerun* starts the application once more, without faults, to show whether a restart delivers the missing records.
+    """
     commits: Sequence[Commit] = ()
     """The commits that took effect, in their order."""
     fetches: Sequence[Fetch] = ()
-    """The deliveries of records, in their order."""
+    """The ranges of records that Fetch responses have delivered to the application, in their order."""
     deliveries: Collection[Point] = ()
-    """The fetches that have returned records."""
+    """The Fetch requests whose responses contained records."""
     interventions: Sequence[Intervention] = ()
     has_setup: bool = False
     latest_remedy: str | None = None
-    """If the application starts at the latest offset, a clause on how the runner has made it read the input."""
+    """How the runner has made a consumer that starts at the latest offset read the input, as a clause for the report.
+
+    The value is ``None`` if the application does not start at the latest offset.
+    """
     call_logs: Sequence[CallLog] = ()
     """The application's calls to each dependency."""
     http_output: Sequence[Entry] = ()
     caller: ClientResult | None = None
-    """The result of ``--input-command``, which has no exit code if it has not ended."""
+    """The result of ``--input-command``. The result has no exit code if that command was still running."""
     accepted_calls: Sequence[Input] = ()
     input_log: InputLog = field(default_factory=InputLog)
     second_instance: SecondInstanceLog | None = None
@@ -283,7 +305,11 @@ class Ledger:
 
     @property
     def all_triggered(self) -> bool:
-        """Whether each fault took effect. A process that does not wait for a response may exit before its crash."""
+        """Whether each fault of the case took effect.
+
+        A crash can be missed even though its request was sent: a process that does not wait for the response may exit
+        before the runner kills it.
+        """
         has_missed_crash = sum(attempt.has_crashed for attempt in self.attempts) < self.faults.crash_count
         return self.faults.all_matched and not self.faults.obstacles and not has_missed_crash
 
@@ -309,16 +335,17 @@ class Ledger:
 
     @property
     def has_stalled(self) -> bool:
-        """Whether a service stayed alive without finishing, and so ran once more."""
+        """Whether a service stayed alive without finishing its input, so that the runner started it once more."""
         stop = None if self.before_rerun is None else self.before_rerun.stop
         if stop is None or stop.reason is StopReason.COMMITTED:
             return False
-        # Without offsets, only the restart shows that work was left. The response to a call stands for a commit.
+        # If a service commits no offsets, only new output in the rerun shows that work was left. That test does not
+        # apply with --input-command, where the response to an incoming call takes the place of a commit.
         return stop.reason is StopReason.STALLED or (self.rerun_output_count > 0 and self.caller is None)
 
     @property
     def has_ended_early(self) -> bool:
-        """Whether the application has exited with work left, and so ran once more."""
+        """Whether the application has exited with work left, so that the runner started it again for a rerun."""
         earlier = self.before_rerun
         if earlier is None or earlier.stop is not None:
             return False
@@ -333,7 +360,7 @@ class Ledger:
 
     @property
     def rerun_output_count(self) -> int:
-        """The number of records and lines that the further run has added to the output."""
+        """The number of records and lines that the rerun added to the output, or 0 if the run had no rerun."""
         return 0 if self.before_rerun is None else self.output_count - self.before_rerun.output_count
 
     @cached_property
@@ -344,24 +371,24 @@ class Ledger:
 
     @cached_property
     def other_topics(self) -> list[str]:
-        """The written topics that are not the output."""
+        """The topics that the application has written to, and that are not among the judged outputs."""
         return sorted({write.topic for write in self.writes}.difference(self.outputs.topics))
 
     @cached_property
     def inputs(self) -> list[Input]:
-        """The input records and the accepted calls."""
+        """The input records, and the incoming calls of ``--input-command`` that the service has accepted."""
         return [*self.input_records, *self.accepted_calls]
 
     @cached_property
     def input_records(self) -> list[Input]:
-        """The records of the input topics and of each topic that was only read."""
+        """The records of the input topics, and of each other topic that the application has read but not written."""
         read_only_topics = set(self.fetched).difference(self.other_topics, self.outputs.topics)
         topics = sorted(self.logs.keys() & {*self.input_topics, *read_only_topics})
         return [Input(topic, entry) for topic in topics for entry in self.logs[topic].entries]
 
     @cached_property
     def originals(self) -> dict[Input, Input]:
-        """For each generated input, the input of which it is a copy."""
+        """For each input that the runner has generated as a copy, the original input."""
         records = {record.place: record for record in self.input_records} if self.input_log.originals else {}
         # An application may delete the input that it has processed.
         return {
@@ -380,7 +407,10 @@ class Ledger:
         return record.entry.position in self.fetched.get(record.topic, ())
 
     def is_committed(self, record: Input) -> bool:
-        """Whether the application would not get an input again. Nobody repeats an accepted call."""
+        """Return whether an input would not be delivered to the application again.
+
+        An accepted call of ``--input-command`` always counts as committed, since the caller does not repeat it.
+        """
         return record.topic == ACCEPTED_CALLS or record.entry.position in self.committed.get(record.topic, ())
 
     def find_commit(self, record: Input) -> Point | None:
@@ -398,7 +428,7 @@ class Ledger:
 
     @property
     def has_unread_records(self) -> bool:
-        """Whether a further run would get records, from the input or a topic between two stages."""
+        """Whether a restart would get any uncommitted record, from an input topic or a topic between two stages."""
         topics = self.logs.keys() & {*self.input_topics, *self.fetched}
         return any(len(self.committed.get(topic, ())) < len(self.logs[topic].entries) for topic in topics)
 
@@ -410,7 +440,10 @@ class Ledger:
 
     @property
     def has_failed_write(self) -> bool:
-        """Whether a write got no acknowledgement, in a process that no crash has killed, or a call has failed."""
+        """Whether a write to Kafka got no acknowledgement, or a fault has interrupted a dependency call.
+
+        The writes of a process that an injected crash has killed do not count.
+        """
         crashed = {index for index, attempt in enumerate(self.attempts) if attempt.has_crashed}
         return self.faults.has_failed_call or any(
             write.state is WriteState.UNACKNOWLEDGED and write.attempt not in crashed for write in self.writes

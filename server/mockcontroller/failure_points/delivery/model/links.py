@@ -1,6 +1,7 @@
-"""Finds the part of the inputs that reappears in an output, and so tells which input a record results from.
+"""Finds the fragment of the inputs that reappears in an output, which shows the input that each record results from.
 
-That part is the *link* of the output. Its text in one input is that input's *id*, such as an order number.
+The text of that fragment in one input is the input's *id*, such as an order number. The *link* of an output says where
+the id is in an input record, and where it is in an output record.
 """
 
 from __future__ import annotations
@@ -21,14 +22,14 @@ from mockcontroller.failure_points.delivery.model.fragments import (
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 
 ANYWHERE: FragmentPath = ()
-"""The path of an id that has no fixed place in the output, as in a batch that is a text."""
+"""The path of an id that has no fixed place in an output record, as in a batch that is plain text."""
 
 _NUMBER = re.compile(r"-?[0-9.]+")
 _SMALL_NUMBER = re.compile(r"-?[0-9]{0,3}(\.[0-9.]*)?")
 _SAMPLE_SIZE = 500
-"""The number of output records that decide on a link."""
+"""The number of output records that are examined to choose a link."""
 _MAX_INPUT_WORDS = 64
-"""This limits the work for one text of an input. An id rarely comes later."""
+"""How many words of each text in an input may be the id. The limit bounds the work, and an id rarely comes later."""
 
 
 class Link(NamedTuple):
@@ -37,7 +38,10 @@ class Link(NamedTuple):
     input_path: FragmentPath
     output_path: FragmentPath
     is_certain: bool = False
-    """False if the match may be chance, as between the default numbers and a count. Such a link decides nothing."""
+    """False if inputs and outputs may match only by chance. No verdict depends on such an uncertain link.
+
+    For example, the default input is the numbers 1 to 20, and an output that counts records has those numbers too.
+    """
     words: frozenset[str] = frozenset()
     """The plain words in the values of inputs and outputs. A record with another word may be an error message."""
     names_others: bool = False
@@ -59,7 +63,10 @@ def may_occur_by_chance(text: str) -> bool:
 
 
 def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
-    """Return the link that tells the most inputs apart, if any link is plausible."""
+    """Return the plausible link that distinguishes the most inputs, or ``None`` if no link is plausible.
+
+    A certain link is preferred to any uncertain one.
+    """
     sample = outputs[:_SAMPLE_SIZE]
     candidates = {
         link._replace(is_certain=_is_certain(link, matches, sample, len(inputs))): matches
@@ -72,7 +79,7 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
     def rate(link: Link) -> tuple[object, ...]:
         origins = {match.origin for match in candidates[link]}
         is_text = not all(_NUMBER.fullmatch(match.id) for match in candidates[link])
-        # A part that is not compared, such as a header, may rightly be absent from a retry.
+        # A fragment outside the compared text, such as a header, may rightly be absent from a retry.
         is_compared = all(match.id in sample[match.output_index].text for match in candidates[link])
         return link.is_certain, len(origins), is_text, is_compared, link.output_path != ANYWHERE, _keeps_name(link)
 
@@ -97,7 +104,10 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
 
 
 def is_contradicted(link: Link, inputs: Sequence[Input], outputs: Sequence[Entry]) -> bool:
-    """Return whether the output lacks some ids and has other numbers in their place, as computed numbers do."""
+    """Return whether an output disproves a link: some input ids are absent, and other numbers are at the link's path.
+
+    The numbers in the output are then probably computed, and equal some ids only by chance.
+    """
     ids = {text for record in inputs for text in list_fragments(record.entry, link.input_path)}
     texts = {text for entry in outputs for text in list_fragments(entry, link.output_path)}
     return not ids <= texts and any(map(_NUMBER.fullmatch, texts - ids))
@@ -112,21 +122,21 @@ def _collect_matches(inputs: Sequence[Input], outputs: Sequence[Entry]) -> dict[
                 places[text].setdefault((ANYWHERE, index), position)
 
     origins: dict[tuple[FragmentPath, str], Input] = {}
-    shared_parts = set()
+    shared_fragments = set()
     for record in inputs:
         for path, text in iter_fragments(record.entry, _MAX_INPUT_WORDS):
             if text in places and origins.setdefault((path, text), record).entry.value != record.entry.value:
-                shared_parts.add((path, text))
+                shared_fragments.add((path, text))
 
     matches = defaultdict(set)
-    for input_path, text in origins.keys() - shared_parts:
+    for input_path, text in origins.keys() - shared_fragments:
         for (output_path, index), position in places[text].items():
             matches[Link(input_path, output_path)].add(_Match(index, position, text, origins[input_path, text]))
     return matches
 
 
 def _names_other_inputs(link: Link, matches: Collection[_Match], outputs: Sequence[Entry]) -> bool:
-    """Return whether any record has an id outside the linked place, and not also at that place."""
+    """Return whether any output record contains an input's id that is not among the ids at the link's path."""
     ids = {match.id for match in matches if not may_occur_by_chance(match.id)}
     return link.output_path != ANYWHERE and any(
         ids.intersection(text for _, text in iter_fragments(output)).difference(
@@ -137,11 +147,11 @@ def _names_other_inputs(link: Link, matches: Collection[_Match], outputs: Sequen
 
 
 def _is_plausible(matches: Collection[_Match], output_count: int, input_count: int) -> bool:
-    """Return whether a link finds most inputs, or explains the output of a filter."""
+    """Return whether a candidate link finds most inputs, or explains the output of an application that drops inputs."""
     origin_count = len({match.origin for match in matches})
     if origin_count == output_count or _finds_most_inputs(matches, input_count):
         return True
-    # A constant may equal one input, and counts repeat the same few numbers.
+    # A match may be chance: a constant in the output may equal one input, and counts repeat the same few numbers.
     may_be_chance = origin_count == 1 or _are_small_numbers(matches)
     return not may_be_chance and 2 * len({match.output_index for match in matches}) > output_count
 
@@ -156,7 +166,8 @@ def _is_certain(link: Link, matches: Collection[_Match], outputs: Sequence[Entry
         return False
     finds_all = len(output_counts) == input_count
     if _keeps_name(link):
-        # A new key, such as the number of a customer, matches some inputs several times and others never.
+        # If the application gives records a new key, such as a customer number, that key matches some inputs several
+        # times and others never.
         return finds_all or (finds_most and is_even)
     return finds_all and _follows_input_order(matches, outputs)
 
@@ -166,18 +177,24 @@ def _finds_most_inputs(matches: Collection[_Match], input_count: int) -> bool:
 
 
 def _are_small_numbers(matches: Collection[_Match]) -> bool:
-    """Return whether the ids are numbers that begin low, as those of a count do."""
+    """Return whether all matched ids are numbers and at least one is small, so that they could be counts."""
     ids = {match.id for match in matches}
     return all(map(_NUMBER.fullmatch, ids)) and any(map(may_occur_by_chance, ids))
 
 
 def _keeps_name(link: Link) -> bool:
-    """Return whether the id stays the key, or stays in the same field. A number in a bare value may be computed."""
+    """Return whether the id has the same path in the input and in the output, such as the key or one JSON field.
+
+    The whole value does not count as such a path, since a number that is the whole value may be computed.
+    """
     return link.input_path == link.output_path != VALUE
 
 
 def _follows_input_order(matches: Collection[_Match], outputs: Sequence[Entry]) -> bool:
-    """Return whether numbers come in the order of each input partition, and do not merely count up from 1."""
+    """Return whether the matched numbers appear in the output in the order of each input partition.
+
+    Numbers that merely ascend from 1 give False, since a counter would produce them too.
+    """
     offsets = defaultdict(list)
     numbers = defaultdict(list)
     for index, _, text, origin in sorted(matches, key=lambda match: (match.output_index, match.position)):

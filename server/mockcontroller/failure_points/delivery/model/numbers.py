@@ -14,14 +14,15 @@ _DOUBLE_RANGE = (1e-4, 1e15)
 
 
 def parse_decimal(text: str) -> Decimal | None:
-    """Return the number that a text is, if it is one."""
+    """Return a text as a decimal number, or ``None`` if the text is not a number."""
     return Decimal(text) if _DECIMAL.fullmatch(text) else None
 
 
 def decode_binary_number(data: bytes) -> Decimal | None:
     """Return the number that Kafka's Integer, Long or Double serializer has written, if the bytes look like one.
 
-    Any eight bytes are some number, so only a usual magnitude counts, and no text.
+    Any eight bytes can be decoded as some number. So the result is ``None`` if the magnitude is implausible, or if the
+    bytes are printable text.
     """
     if len(data) in _INTEGER_SIZES and data[0] in _INTEGER_FIRST_BYTES:
         return Decimal(int.from_bytes(data, signed=True))

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.process.client_result import ClientResult
 
 NUMBER = re.compile(r"\b[0-9a-f-]{32,36}\b|\b\w*[0-9]\w*(?:\.[0-9]+)?", re.ASCII)
-"""This includes a UUID, and any other id with a digit."""
+"""Matches a number, a UUID, or any other word that contains a digit."""
 
 _MAX_EXAMPLES = 3
 _MAX_EXAMPLE_LENGTH = 120
@@ -27,9 +27,10 @@ _REPLACED_ESCAPES = {r"\udc": r"\x", r"\x": r"\u00"}
 
 
 class OutputReader:
-    """Selects the compared part of each record or line, and quotes it so that it can be printed safely.
+    """Turns each record or line into an `Entry`, whose text is what is compared, quoted for safe printing.
 
-    ``names`` has the value of each placeholder. They differ between runs, so the placeholders take their place.
+    ``names`` maps each placeholder to its value in this run, such as a topic name. Those values differ between runs, so
+    the reader replaces them with their placeholders.
     """
 
     def __init__(self, settings: DeliverySettings, names: Mapping[str, str]) -> None:
@@ -42,19 +43,25 @@ class OutputReader:
             self._parts = ["key", "value"] if self._pattern is None else ["value"]
 
     def read_record(self, record: Record, partition: int) -> Entry:
-        """Return a record's entry. One that the pattern does not match is compared whole, so garbage is noticed."""
-        parts = {"key": self._decode(record.key), "value": self._decode(record.value)}
+        """Return the entry of a record.
+
+        If ``--compare-pattern`` does not match, the whole key or value is compared, so that a corrupt record is
+        noticed.
+        """
+        fragments = {"key": self._decode(record.key), "value": self._decode(record.value)}
         if self._compares_last:
             value_text, number = self._read_aggregate(record.value)
-            text = f"key={'null' if record.key is None else quote_text(parts['key'])} value={value_text}"
+            text = f"key={'null' if record.key is None else quote_text(fragments['key'])} value={value_text}"
         else:
-            text = " ".join(f"{name}={self._quote(parts[name])}" for name in self._parts)
+            text = " ".join(f"{name}={self._quote(fragments[name])}" for name in self._parts)
             number = None
-        key, value = (None if part is None else part.encode("utf-8", "surrogateescape") for part in parts.values())
+        key, value = (
+            None if fragment is None else fragment.encode("utf-8", "surrogateescape") for fragment in fragments.values()
+        )
         return Entry(text, key, value, tuple(record.headers), partition, record.offset, number)
 
     def read_lines(self, result: ClientResult) -> list[Entry]:
-        """Return an entry for each printed line, unless it is blank or the pattern does not match it."""
+        """Return an entry for each printed line that is not blank, and that matches any ``--compare-pattern``."""
         lines = self.split_lines(result)
         if self._has_keyed_lines and self._pattern is not None:
             return [_build_keyed_line(*match.groups("")) for line in lines if (match := self._pattern.search(line))]
@@ -75,7 +82,7 @@ class OutputReader:
         return text
 
     def _read_aggregate(self, data: bytes | None) -> tuple[str, Decimal | None]:
-        """Return the compared part of a value as text, and as a number if it is one."""
+        """Return the text of a value that ``--compare last`` compares, and the same as a number if that text is one."""
         number = decode_binary_number(data or b"")
         if number is not None:
             return str(number), number
@@ -88,8 +95,8 @@ class OutputReader:
     def _decode(self, data: bytes | None) -> str | None:
         return None if data is None else self.restore_placeholders(data.decode("utf-8", "surrogateescape"))
 
-    def _quote(self, part: str | None) -> str:
-        return "null" if part is None else self._select(part) or quote_text(part)
+    def _quote(self, fragment: str | None) -> str:
+        return "null" if fragment is None else self._select(fragment) or quote_text(fragment)
 
     def _select(self, text: str) -> str | None:
         if self._pattern is None:
@@ -120,7 +127,11 @@ def _build_keyed_line(key: str, value: str) -> Entry:
 
 
 class OutputDifference(NamedTuple):
-    """The records that an output lacks, those that it has too often, and those that it should not have at all."""
+    """How an output differs from the expected one, as counts of texts.
+
+    ``lost`` has the records that the output lacks, ``duplicated`` those that it has too often, and ``unexpected`` those
+    that it should not have at all.
+    """
 
     lost: Counter[str]
     duplicated: Counter[str]
@@ -128,7 +139,7 @@ class OutputDifference(NamedTuple):
 
     @classmethod
     def of(cls, actual: Sequence[Entry], expected: Sequence[Entry], *, copies: int = 1) -> OutputDifference:
-        """Compare two outputs. A record is a duplicate once it occurs over ``copies`` times as often as expected."""
+        """Compare two outputs. A record is a duplicate if it occurs more than ``copies`` times as often as expected."""
         actual_counts = count_texts(actual)
         expected_counts = count_texts(expected)
         surplus = actual_counts - count_texts([*expected] * copies)
@@ -139,7 +150,11 @@ class OutputDifference(NamedTuple):
         )
 
     def describe(self, *, is_complete: bool) -> list[str]:
-        """Return a line for each kind of difference, with examples. An incomplete output has lost nothing yet."""
+        """Return a line for each kind of difference, with examples.
+
+        Unless the output ``is_complete``, absent records are called "missing" instead of "lost", since they may still
+        arrive.
+        """
         kinds = {
             "lost" if is_complete else "missing": self.lost,
             "unexpected": self.unexpected,
@@ -149,7 +164,7 @@ class OutputDifference(NamedTuple):
 
 
 def format_examples(texts: Counter[str]) -> str:
-    """Format the first few records."""
+    """Return the first few of these record texts, shortened and separated by commas."""
     examples = [shorten(text) for text in texts]
     if len(examples) > _MAX_EXAMPLES:
         examples[_MAX_EXAMPLES:] = ["…"]

@@ -1,4 +1,4 @@
-"""The options for an application that are not the mock's."""
+"""The options of ``every-fault`` for an application on real brokers, apart from those that configure the mock."""
 
 from __future__ import annotations
 
@@ -21,12 +21,15 @@ from mockcontroller.options.table import flag
 LAST = "last"
 ID = "id"
 RECORD_PARTS = ("record", "key", "value", LAST, ID)
-"""The choices of ``--compare``. A record is its key and its value. `LAST` is each key's last value, and `ID` the ids of
-the inputs that a record results from."""
+"""The choices of ``--compare``.
+
+``record`` compares the key and the value. `LAST` compares the last value of each key. `ID` compares only the ids of the
+inputs that a record results from.
+"""
 JSONL = "jsonl"
 INPUT_FORMATS = ("text", JSONL)
 NUMBERED_COUNT = 20
-"""The size of the default input: enough for several batches, and few enough to commit after each record."""
+"""The number of records in the default input: enough for several batches, and few enough to commit after each one."""
 
 SERVICE_BROKER_COUNT = 2
 """The default of ``--real-brokers`` for a service: the fewest between which a leader can move."""
@@ -37,7 +40,7 @@ COMMAND_SETTINGS = ("input_command", "output_command")
 
 
 class DeliverySettings(NamedTuple):
-    """The settings with real brokers. The first five mean the same as for an admin client."""
+    """The settings of a trial on real brokers. The first five mean the same as in a trial of an admin client."""
 
     faults: str | None = None
     timeout: float = DEFAULT_TIMEOUT_S
@@ -45,17 +48,17 @@ class DeliverySettings(NamedTuple):
     pairs: int = 0
     fail_fast: bool = False
     exactly_once: bool = False
-    """Whether a duplicate record is wrong."""
+    """Whether a duplicate record makes a case wrong."""
     input: str | PathLike[str] | None = None
     """The file whose lines are the input records."""
     compare: str = "record"
-    """The part of an output record that is compared."""
+    """What is compared of each output record: one of `RECORD_PARTS`."""
     compare_pattern: str | None = None
-    """A regular expression that selects a part of each value, key or line."""
+    """A regular expression that selects the text to compare from each value, key or line."""
     restarts: int = 3
-    """How often an application that exits with an error runs again."""
+    """How many times the runner restarts an application that exits with an error."""
     ordered: bool = False
-    """Whether a changed order within a key is wrong."""
+    """Whether a changed order among the records of one key makes a case wrong."""
     keys: int | None = None
     """The number of different keys in the default input."""
     key_separator: str | None = None
@@ -73,11 +76,11 @@ class DeliverySettings(NamedTuple):
     fail_on: Sequence[str] | None = None
     """The codes of the risks that fail the trial."""
     input_format: str = "text"
-    """How a line of the input file gives a record."""
+    """The format of the lines in the input file: one of `INPUT_FORMATS`."""
     dependency: Sequence[str] | None = None
     """``LISTEN=TARGET`` for each server outside Kafka that gets faults."""
     output_http: str | None = None
-    """The address of the stand-in for an API, or ``LISTEN=TARGET`` to forward its requests."""
+    """The address at which the runner simulates an HTTP API, or ``LISTEN=TARGET`` to forward to the real API."""
     input_command: str | Sequence[str] | None = None
     """The command that calls the service, and prints a line for each accepted call."""
     instances: int | None = None
@@ -87,7 +90,7 @@ class DeliverySettings(NamedTuple):
 
     @property
     def named_faults(self) -> str | None:
-        """The value of ``--faults``, unless it leaves the choice of faults to the runner."""
+        """The value of ``--faults``, or ``None`` if that option is absent or ``all``, so that the runner chooses."""
         return None if self.faults == ALL_FAULTS else self.faults
 
     @property
@@ -112,12 +115,15 @@ class DeliverySettings(NamedTuple):
 
     @property
     def needs_keys(self) -> bool:
-        """Whether ``--compare`` selects a part that only a record has, and a line lacks."""
+        """Whether ``--compare`` needs output records with a key and a value, which plain printed lines lack."""
         return self.compare not in ("record", ID) and not self.has_keyed_lines
 
     @property
     def has_keyed_lines(self) -> bool:
-        """Whether last values are compared in lines too, whose key and value are the two groups of the pattern."""
+        """Whether ``--compare last`` also applies to lines.
+
+        That requires a ``--compare-pattern`` with two groups, which select the key and the value of each line.
+        """
         return self.compares_last and re.compile(self.compare_pattern or "").groups == 2
 
     def list_dependencies(self) -> list[Dependency]:
@@ -130,7 +136,10 @@ class DeliverySettings(NamedTuple):
         return is_named and code not in self._read_codes("accept_risk")
 
     def check(self) -> None:
-        """Raise `OptionError` if a setting that only applications have is invalid, or would have no effect."""
+        """Raise `OptionError` if a setting is invalid or would have no effect.
+
+        The settings that are shared with trials of an admin client are not checked here.
+        """
         self._check_comparison()
         self._check_input_format()
         self._check_keys()

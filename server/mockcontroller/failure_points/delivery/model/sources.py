@@ -1,4 +1,4 @@
-"""The inputs and outputs that are not topics. Their names stand where a topic's is expected."""
+"""The inputs and outputs that are not topics. Each has a constant that is used in place of a topic name."""
 
 from __future__ import annotations
 
@@ -6,20 +6,24 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 LINES = ""
-"""The compared lines."""
+"""The source name of the compared lines, which the application or ``--output-command`` prints."""
 HTTP_OUTPUT = "--output-http"
-"""The requests that the stand-in for an API has stored."""
+"""The source name of the requests that the application has sent to ``--output-http``."""
 ACCEPTED_CALLS = "--input-command"
-"""The lines that the caller of a service has printed."""
+"""The source name of the lines that ``--input-command`` prints, one for each call that the service has accepted."""
 
 
 class Outputs(NamedTuple):
-    """What is compared between runs: topics, requests and the lines of a command, or else the printed lines."""
+    """The outputs that are compared between runs.
+
+    These are topics, the requests to ``--output-http`` and the lines of ``--output-command``. If there is none of
+    those, the lines that the application prints are compared.
+    """
 
     topics: Sequence[str] = ()
     has_command: bool = False
     is_undecided: bool = False
-    """Whether the runs without faults are yet to show the topics."""
+    """Whether the output topics are still to be chosen, from the topics that the application writes in the baseline."""
     has_http: bool = False
 
     @property
@@ -43,5 +47,5 @@ class Outputs(NamedTuple):
         return [*self.keyed_sources, LINES] if self.has_command or self.is_printed else self.keyed_sources
 
     def label(self, source: str, text: str) -> str:
-        """Return a record's text, with its topic unless that is the only output."""
+        """Return a record's text for a report, prefixed with its topic unless that topic is the only output."""
         return text if source in (LINES, HTTP_OUTPUT) or self.sources == [source] else f"topic={source} {text}"

@@ -1,4 +1,4 @@
-"""Turns ``--faults``, or else the defaults of the table, into the cases at the sampled requests."""
+"""Turns ``--faults``, or else the default faults, into cases at the requests that were sampled from the baseline."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class CaseSelection(NamedTuple):
-    """The cases to run, and sentences about the default ones that cannot run."""
+    """The cases to run, and warnings about the default cases that cannot run."""
 
     cases: list[Case]
     warnings: list[str]
@@ -41,12 +41,16 @@ def select_command_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
 
 
 def list_required_cases(baseline: Baseline) -> list[str]:
-    """Return the names of the default cases that only the runs without faults can name."""
+    """Return the names of the default cases that depend on what the baseline shows, such as one case for each topic."""
     return [name for fault_class in FAULTS for name in fault_class.list_required_cases(baseline)]
 
 
 def expand_names(baseline: Baseline) -> str | None:
-    """Return ``--faults`` with the cases that the name of a fault has by default, such as one for each topic."""
+    """Return the value of ``--faults``, with each fault name expanded to the cases that depend on the baseline.
+
+    For example, a fault may have one case for each topic that the application writes. The result is ``None`` if
+    ``--faults`` names no faults.
+    """
     text = baseline.settings.named_faults
     if text is None:
         return None
@@ -97,7 +101,7 @@ def select_cases(
 
 
 def add_pairs(cases: Sequence[Case], pair_count: int, seed: int | None) -> list[Case]:
-    """Return the cases with those of ``--pairs``, in the order in which they run."""
+    """Return the cases together with the pairs of faults that ``--pairs`` adds, in the order in which they run."""
     early_cases: list[Case] = []
     last_cases: list[Case] = []
     for case in cases:
@@ -107,7 +111,10 @@ def add_pairs(cases: Sequence[Case], pair_count: int, seed: int | None) -> list[
 
 
 def _list_defaults(apis: Collection[str], replica_count: int) -> tuple[list[str], list[str]]:
-    """Return the default entries that suit the application and the cluster, and warnings about the others."""
+    """Return the default entries of ``--faults`` that suit the application and the cluster, and a list of warnings.
+
+    Each warning names a fault that is left out because it needs a second replica.
+    """
     entries: list[str] = []
     warnings = []
     for fault_class in FAULTS:
@@ -123,5 +130,6 @@ def _select_samples(samples: Sequence[BaselineRequest], spec: FaultSpec) -> list
     selected = [sample for sample in samples if spec.api in (None, sample.point.api)]
     if spec.nth is None:
         return selected
-    # The command that repeats a case must work even if this baseline has fewer requests.
+    # Accept a request number that the baseline has not reached. The command line that reproduces a case must work even
+    # if the application sends fewer requests in the new trial.
     return [sample._replace(point=Point(sample.point.api, spec.nth)) for sample in selected[:1]]

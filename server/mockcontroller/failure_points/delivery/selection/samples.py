@@ -1,7 +1,7 @@
 """Chooses the requests of an application at which faults are injected.
 
-An application may send thousands of requests, and their number varies between runs. So a fault goes to the first
-request of an API, which a client often treats specially, and to a later one, when records are under way.
+An application may send thousands of requests, and their number varies between runs. So each fault is injected at the
+first request of an API, which a client often treats specially, and at a later request, when records are in flight.
 """
 
 from __future__ import annotations
@@ -19,13 +19,15 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 APIS_WITH_LAST_REQUEST = ("Produce", "OffsetCommit", "EndTxn")
-"""Their last request gets the faults too, since an application has separate code to flush, commit and close."""
+"""The APIs whose last request gets faults too, since an application has separate code to flush, commit and close."""
 
 
 def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[BaselineRequest]:
-    """Return the first and the middle request of each API, and the last of some, in the order of the first run.
+    """Return the first and the middle request of each API, and the last request of `APIS_WITH_LAST_REQUEST`.
 
-    They are counted in the run with fewer requests of the API, so that a run with a fault will likely reach them.
+    ``baseline`` has the requests of each run without faults, and the result is in the order of the first run. The
+    middle and the last request are counted in the run that has fewer requests of the API, so that a run with a fault
+    will likely reach them.
     """
     counts = [Counter(request.api for request in requests) for requests in baseline]
     requests = baseline[0]
@@ -40,7 +42,10 @@ def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[Basel
 
 
 def list_further_writes(samples: Sequence[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
-    """Return the first write to each judged topic that the first and the last sample miss. It has its own code."""
+    """Return the first write to each judged topic that the first and the last sampled Produce request do not cover.
+
+    Applications often use separate code for each topic.
+    """
     numbers = [sample.point.nth for sample in samples if sample.point.api == "Produce"]
     ends = {*numbers[:1], *numbers[-1:]}
     topics = set(ledger.outputs.topics).difference(write.topic for write in ledger.writes if write.nth in ends)
@@ -49,11 +54,11 @@ def list_further_writes(samples: Sequence[BaselineRequest], ledger: Ledger) -> l
 
 
 def describe_write(nth: int) -> BaselineRequest:
-    """Return the sample for a Produce request."""
+    """Return the ``nth`` Produce request as a sample, at which faults can be injected."""
     return BaselineRequest(Point("Produce", nth), refusal=None, at_broker=True)
 
 
 def list_other_points(baseline: Baseline) -> list[BaselineRequest]:
-    """Return the points of the faults that need no request to Kafka."""
+    """Return the points for faults that are not injected at a Kafka request, such as faults at dependency calls."""
     sampled_classes = [fault_class for fault_class in FAULTS if fault_class.is_sampled]
     return [point for fault_class in sampled_classes for point in fault_class.list_own_points(baseline)]

@@ -1,6 +1,7 @@
-"""Chooses the cases of a service. Each of its runs takes seconds, so by default it gets only the most telling ones.
+"""Chooses the cases of a service.
 
-The requests before the first Fetch are left to ``--faults all``, since no record is under way then.
+Each run of a service takes seconds, so by default a service gets only the cases that most likely reveal a loss. The
+requests before the first Fetch get faults only with ``--faults all``, since no record is in flight then.
 """
 
 from __future__ import annotations
@@ -40,7 +41,10 @@ MAX_DEFAULT_CASES = 20
 
 
 def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> CaseSelection:
-    """Return the cases of ``--faults``. By default, the likeliest losses come first. Raises ``OptionError``."""
+    """Return the cases that ``--faults`` names, or else the default cases of a service. Raises ``OptionError``.
+
+    Among the default cases, those that most likely reveal a loss come first.
+    """
     settings = baseline.settings
     samples = sample_requests(list(map(_list_busy_requests, baseline.ledgers)))
     samples = _avoid_side_writes(samples, baseline.second.ledger)
@@ -60,13 +64,16 @@ def select_service_cases(baseline: Baseline, plan: Plan, replica_count: int) -> 
         ranked_names = ranked_names[:MAX_DEFAULT_CASES]
         other_names = [name for name in other_names if name in required_names]
     names = [*ranked_names, *other_names]
-    # A sink loses most records at its database or API.
+    # The cases at a database or an API come first, since a sink most often loses records there.
     names.sort(key=lambda name: cases[name][0].point.api not in CALL_APIS)
     return selection._replace(cases=[cases[name] for name in names], omitted_count=len(cases) - len(names))
 
 
 def _remove_impossible(selection: CaseSelection, baseline: Baseline) -> CaseSelection:
-    """Leave out the named cases that cannot apply. The report lists them as not tried."""
+    """Return the selection without the cases of ``--faults`` that cannot apply to this application.
+
+    The report lists those cases as not tried. Raises `OptionError` if no case remains.
+    """
     cases = []
     warnings = list(selection.warnings)
     problem = None
@@ -78,7 +85,8 @@ def _remove_impossible(selection: CaseSelection, baseline: Baseline) -> CaseSele
             continue
         problem = f"--faults {fault.fault}: cannot apply, since {obstacle}"
         if fault.find_obstacle(baseline) is None:
-            # "Not tried" has only the reasons that hold for the default parameters.
+            # The report's "not tried" section has only the reasons that hold for a fault's default parameters, so this
+            # reason needs a warning.
             warnings.append(problem)
     if not cases:
         raise OptionError(problem)
@@ -86,7 +94,10 @@ def _remove_impossible(selection: CaseSelection, baseline: Baseline) -> CaseSele
 
 
 def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
-    """Return the requests without the polls after the work, whose number depends on the runner's wait."""
+    """Return the requests of a run, without the fetches that a service sends after it has finished its work.
+
+    The number of those fetches depends only on how long the runner waits before it stops the service.
+    """
     if ledger.stop is None:
         return ledger.requests
     busy = ledger.requests[: ledger.stop.busy_request_count]
@@ -94,7 +105,10 @@ def _list_busy_requests(ledger: Ledger) -> list[ReceivedRequest]:
 
 
 def _avoid_side_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:
-    """Sample the Produce requests that result from input. A heartbeat or a message at the start shows no loss."""
+    """Return the samples, with their Produce requests chosen only among the writes that result from input.
+
+    A fault at a heartbeat record or at a startup notice could not reveal a loss.
+    """
     early_count = ledger.startup_write_count
     result_topics = {*ledger.outputs.topics, *ledger.fetched}
     numbers = sorted({write.nth for write in ledger.writes if write.nth > early_count and write.topic in result_topics})
@@ -108,7 +122,7 @@ def _avoid_side_writes(samples: list[BaselineRequest], ledger: Ledger) -> list[B
 def _rank_cases(
     baseline: Baseline, samples: Sequence[BaselineRequest], further_writes: Sequence[BaselineRequest]
 ) -> Iterator[tuple[int, str]]:
-    """Yield the order and the name of each case that competes for a place among the defaults."""
+    """Yield the rank and the name of each candidate for a service's limited default cases. The lowest ranks win."""
     for fault_class in FAULTS:
         yield from fault_class.rank_required_cases(baseline)
         for rank in fault_class.ranks:

@@ -25,7 +25,10 @@ if TYPE_CHECKING:
 
 
 class Application:
-    """What the options say about an application. A topic is a fixed name or a placeholder. Raises `OptionError`."""
+    """The application under test as the options describe it: its commands, its input and its outputs.
+
+    Each topic is given by a fixed name or by a placeholder. The constructor raises `OptionError` for invalid options.
+    """
 
     def __init__(self, command: Command, setup: Command | None, settings: DeliverySettings) -> None:
         self.command = command
@@ -35,7 +38,7 @@ class Application:
         self.settings = settings
         self.has_fixed_names = has_fixed_names(command, settings)
         self.is_unadapted = self.has_fixed_names or settings.service
-        """Whether it was not written for the test, so that the runner must find out where it reads and writes."""
+        """Whether the application was not written for this test, so the runner must discover which topics it uses."""
         self.has_setup_per_run = setup is not None and (
             bool(setup.run_placeholders) or has_own_state(command, settings)
         )
@@ -52,7 +55,7 @@ class Application:
         self._check_output()
 
     def describe(self) -> Iterator[str]:
-        """Yield a sentence if a command's text may have been meant as a placeholder."""
+        """Yield a warning for each placeholder that a command contains, but that the runner passes on unreplaced."""
         commands = filter(None, (self.command, self.setup, self.input_command, self.output_command))
         words = [word.replace(f"${WORK_DIR}", "") for command in commands for word in command.words]
         if any(WORK_DIR in select_run_placeholders(word).sub("", word) for word in words):
@@ -83,17 +86,17 @@ class Application:
 
 
 def has_fixed_names(client: Command, settings: DeliverySettings) -> bool:
-    """Whether an application has its own address or topics, which are the same in each run."""
+    """Return whether an application sets its own broker address or topic names, instead of using placeholders."""
     return not client.wants_broker or bool(settings.input_topic or settings.output_topic)
 
 
 def has_own_state(client: Command, settings: DeliverySettings) -> bool:
-    """Whether the options show that an application has state which a setup must prepare anew for each run."""
+    """Return whether the options show that an application has state which ``--setup`` must reset for each run."""
     has_files = WORK_DIR in client.run_placeholders or settings.output_command is not None
     return has_files or bool(settings.dependency) or settings.forwards_http or has_fixed_names(client, settings)
 
 
 def build_command(settings: DeliverySettings, name: str) -> Command | None:
-    """Return the command of a setting, if there is one."""
+    """Return the parsed command of the setting with this name, or ``None`` if that setting is not given."""
     value = getattr(settings, name)
     return None if value is None else parse_command(flag(name), value, needs_address=False)

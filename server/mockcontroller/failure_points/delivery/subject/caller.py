@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 class Caller:
-    """The caller of one run, if there is a ``command``. It outlives the service's restarts, and so repeats no call."""
+    """The process of ``--input-command`` in one run. Without a ``command``, this object does nothing.
+
+    The process keeps running while the service restarts, so no incoming call is repeated.
+    """
 
     def __init__(self, command: Command | None, workspace: Workspace) -> None:
         self._command = command
@@ -25,7 +28,10 @@ class Caller:
         self._result: ClientResult | None = None
 
     async def run(self) -> None:
-        """Run it without a limit, since a service stalls if its caller prints nothing. Raises ``OptionError``."""
+        """Run ``--input-command`` until it exits. Raises ``OptionError`` if the command cannot start.
+
+        The command needs no timeout, since the service counts as stalled if the command prints nothing.
+        """
         if self._command is not None:
             self._result = await self._workspace.run(
                 self._command, self._process, keeps_stdout=True, is_unbuffered=True
@@ -33,21 +39,21 @@ class Caller:
 
     @property
     def is_running(self) -> bool:
-        """Whether further calls may come."""
+        """Whether ``--input-command`` has yet to exit, so that the service may get further incoming calls."""
         return self._command is not None and self._result is None
 
     @property
     def has_failed(self) -> bool:
-        """Whether it has ended with an error, or without an accepted call."""
+        """Whether ``--input-command`` has exited with an error, or without printing any accepted call."""
         return self._result is not None and (self._result.exit != 0 or not str(self._result.value).strip())
 
     @property
     def result(self) -> ClientResult | None:
-        """Its result so far."""
+        """The result of ``--input-command``, or its output so far while the command is still running."""
         return self._process.peek() if self.is_running else self._result
 
     def list_accepted(self) -> list[Input]:
-        """Return its lines so far. The offset of each is the number of those before it."""
+        """Return an input for each line that ``--input-command`` has printed so far. The offset is the line's index."""
         result = self.result
         lines = [] if result is None else self._workspace.reader.split_lines(result)
         entries = [Entry(quote_text(line), value=line.encode(), offset=index) for index, line in enumerate(lines)]

@@ -1,8 +1,8 @@
 """Makes copies of the input that have unused ids and keys.
 
-A *round* has one copy of each record. Within a round, equal ids get the same new id, and so do equal keys. So the
-two sides of a join still meet, and a refund still names its payment. An id that is a plain number is recognized in
-another record only in the key, or in a field with a name such as ``payment_id``.
+A *round* has one copy of each record. Within a round, equal ids get the same new id, and equal keys get the same new
+key. So the two sides of a join still match, and a refund still names its payment. If an id is a plain number, a
+reference to it from another record is recognized only in the key, or in a field with a name such as ``payment_id``.
 """
 
 from __future__ import annotations
@@ -28,16 +28,22 @@ from mockcontroller.failure_points.delivery.model.links import may_occur_by_chan
 from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource, is_binary
 
 MAX_COPIED_BYTES = 64 * 2**20
-"""A run keeps each input and each output in memory several times."""
+"""The limit on the total size of the copies, since a run keeps each input and each output in memory several times."""
 
 _PLAIN_ID = re.compile(r"[\w.:@+/=-]+")
 _ID_NAME = re.compile(r"(?:(?<!pa)(?<!val)id|_no|number)$", re.IGNORECASE)
 _TIME = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9:.]+(?:Z|[+-][0-9:]+)?)?|[0-9]{2}:[0-9]{2}:[0-9.]+")
 _MIN_VARIETY = 1 / 2
-"""A field with fewer different values than that share of the records is rather a category or a foreign key."""
+"""The minimum ratio of a field's distinct values to the number of records, for the field to resemble an id.
+
+A field with fewer distinct values is more likely a category or a foreign key.
+"""
 _MIN_BINARY_ID_LENGTH = 3
 _COUNTS_PER_INPUT = 2
-"""A new id that is a plain number must not equal an offset or a serial number, which an output may have too."""
+"""New numeric ids start above this factor times the number of inputs, including the copies.
+
+An output may also contain offsets or serial numbers, and a new id must not equal one of those.
+"""
 
 _Fragment = tuple[FragmentPath, str]
 
@@ -52,7 +58,7 @@ class CopyError(Exception):
 
 
 class _Span(NamedTuple):
-    """An occurrence of an id. ``field`` is an index of `_list_fields`."""
+    """An occurrence of an id in a record. ``field`` is an index into the list that `_list_fields` returns."""
 
     field: int
     start: int
@@ -64,16 +70,17 @@ class _Span(NamedTuple):
 
 
 def copy_inputs(inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> list[list[Copy]]:
-    """Return the fewest rounds that have ``count`` copies. Raises `CopyError`.
+    """Return the fewest rounds that together have at least ``count`` copies. Raises `CopyError`.
 
-    ``id_paths`` are the places in an input by which the outputs are linked to it.
+    A round has one copy of each input. ``id_paths`` are the paths at which an input has the ids that the outputs
+    repeat.
     """
     copier = _Copier(inputs, id_paths, count)
     return [copier.build_round() for _ in range(copier.round_count)]
 
 
 def check_inputs(inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> None:
-    """Raise `CopyError` if `copy_inputs` would. This is much quicker, since it builds only one round."""
+    """Raise `CopyError` if `copy_inputs` would. This check is much quicker, since it builds only one round."""
     copier = _Copier(inputs, id_paths, count)
     copier.build_round()
     for _ in range(copier.round_count - 1):
@@ -81,7 +88,7 @@ def check_inputs(inputs: Sequence[Input], id_paths: Collection[FragmentPath], co
 
 
 class _Copier:
-    """The records to copy, with the places of their ids. Its calls raise `CopyError`."""
+    """Builds rounds of copies by replacing the ids in the original records. Any method may raise `CopyError`."""
 
     def __init__(self, inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> None:
         self._count = count
@@ -111,13 +118,16 @@ class _Copier:
             record._replace(entry=_replace_spans(record.entry, self._spans[record], new_ids))
             for record in self._originals
         ]
-        # An id may be escaped in its record, and so not be found there as it is.
+        # An id that is escaped in its record, as in a JSON string, is not found in the raw bytes and stays unchanged.
         if not all(ids.isdisjoint(_collect_ids(records, path)) for path, ids in self._input_ids.items()):
             raise CopyError("the ids of --input cannot be replaced with unused ones", is_about_count=False)
         return list(map(Copy, records, self._originals))
 
     def take_ids(self, *, only_fixed: bool = False) -> dict[bytes, bytes]:
-        """Return a further id for each old one, or only for those of a fixed length, which can run out."""
+        """Return a mapping from each original id to a new, unused id.
+
+        With ``only_fixed``, only the ids that must keep their length are mapped, since only those can run out.
+        """
         new_ids = {}
         for text, is_fixed in self._keeps_length.items():
             if is_fixed or not only_fixed:
@@ -129,9 +139,9 @@ class _Copier:
 
 
 def _locate_ids(records: Sequence[Input], id_paths: Collection[FragmentPath]) -> dict[Input, list[_Span]]:
-    """Return what to replace in each record: its own ids, those of other records that it names, and its key."""
-    distinct_parts = {part for record in records for part in iter_fragments(record.entry)}
-    variety = {path: number / len(records) for path, number in Counter(path for path, _ in distinct_parts).items()}
+    """Return the spans to replace in each record: its own ids, the ids of other records that it names, and its key."""
+    distinct_fragments = {fragment for record in records for fragment in iter_fragments(record.entry)}
+    variety = {path: number / len(records) for path, number in Counter(path for path, _ in distinct_fragments).items()}
     own_ids = {record: _choose_ids(record.entry, id_paths, variety) for record in records}
     distinctive_ids = {text for ids in own_ids.values() for _, text in ids if not may_occur_by_chance(text)}
 
@@ -139,7 +149,7 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[FragmentPath]) ->
     for record, ids in own_ids.items():
         entry = record.entry
         spans: list[_Span] = []
-        for path, text in {*ids, *(part for part in iter_fragments(entry) if part[1] in distinctive_ids)}:
+        for path, text in {*ids, *(fragment for fragment in iter_fragments(entry) if fragment[1] in distinctive_ids)}:
             if text in distinctive_ids and not text.isdigit():
                 spans += _find_spans(entry, text)
             elif (path, text) in ids or _has_id_name(path):
@@ -156,15 +166,15 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[FragmentPath]) ->
 def _choose_ids(
     entry: Entry, id_paths: Collection[FragmentPath], variety: Mapping[FragmentPath, float]
 ) -> set[_Fragment]:
-    """Return the ids of a record: the linked parts, and the field by which a service probably tells records apart.
+    """Return the ids of a record: its fragments at ``id_paths``, and the field that a service probably uses as the id.
 
-    A link may rest on any field that happens to be unique, such as a name. If it rests on a whole document, the field
-    that is most like an id stands for that. ``variety`` has the number of different texts at each path, as a share of
-    the number of records.
+    The latter field is needed because a link may use any field that happens to be unique, such as a name. If a link
+    uses a whole document, the field of that document that most resembles an id is returned instead. ``variety`` has the
+    number of distinct texts at each path, divided by the number of records.
     """
 
-    def rate(part: _Fragment) -> tuple[object, ...]:
-        path, text = part
+    def rate(fragment: _Fragment) -> tuple[object, ...]:
+        path, text = fragment
         is_varied = variety[path] >= _MIN_VARIETY
         return is_varied, _has_id_name(path), not _is_time(text), variety[path], _is_code(text)
 
@@ -176,8 +186,13 @@ def _choose_ids(
         is_document = bool(inner_fields) and not all(_TIME.fullmatch(text) for _, text in linked)
         ids.update([max(inner_fields, key=rate)] if is_document else linked)
 
-    # Only the first such field is taken. A later one is rather a foreign key, which must stay valid.
-    unique = [part for part in fields if variety[part[0]] == 1 and part[0][:1] == VALUE and "[]" not in part[0]]
+    # Only the first unique field that resembles an id is taken. A later one is more likely a foreign key, which must
+    # stay valid.
+    unique = [
+        fragment
+        for fragment in fields
+        if variety[fragment[0]] == 1 and fragment[0][:1] == VALUE and "[]" not in fragment[0]
+    ]
     own_ids = [(path, text) for path, text in unique if _has_id_name(path)]
     if not own_ids and not any(_is_serial(text) for _, text in ids):
         own_ids = [(path, text) for path, text in unique if _is_serial(text)]
@@ -185,14 +200,20 @@ def _choose_ids(
 
 
 def _list_plain_fragments(entry: Entry) -> list[_Fragment]:
-    """Return the parts that may be an id, without their own words. A short word in binary data is rather a number."""
+    """Return the fragments of a record that may be an id.
+
+    If a fragment such as ``ORD-17`` is returned, the words inside it are not. A short word in binary data is left out
+    too, since its bytes more likely belong to a number.
+    """
     binary_roots = {root for root, text in iter_texts(entry) if is_binary(_encode(text))}
-    parts = [(path, text) for path, text in iter_fragments(entry) if _PLAIN_ID.fullmatch(text)]
-    paths = {path for path, _ in parts}
-    joined_words = {(path[:-2], word) for path, text in parts if "-" in path[-2:-1] for word in re.split("[-_]", text)}
+    fragments = [(path, text) for path, text in iter_fragments(entry) if _PLAIN_ID.fullmatch(text)]
+    paths = {path for path, _ in fragments}
+    joined_words = {
+        (path[:-2], word) for path, text in fragments if "-" in path[-2:-1] for word in re.split("[-_]", text)
+    }
     return [
         (path, text)
-        for path, text in parts
+        for path, text in fragments
         if not any(path[:length] in paths for length in range(len(path))) and (path[:-1], text) not in joined_words
         if len(text) >= _MIN_BINARY_ID_LENGTH or binary_roots.isdisjoint([path[:1], path[:2]])
     ]
@@ -216,7 +237,10 @@ def _is_serial(text: str) -> bool:
 
 
 def _find_spans(entry: Entry, text: str) -> Iterator[_Span]:
-    """Yield each occurrence of a text, unless it is a part of a longer word, or of a time that must stay valid."""
+    """Yield each occurrence of a text in a record.
+
+    An occurrence inside a longer word is skipped. So is one inside a date or a time, which must stay valid.
+    """
     data = _encode(text)
     for index, field in enumerate(_list_fields(entry)):
         content = field or b""
@@ -231,19 +255,27 @@ def _find_spans(entry: Entry, text: str) -> Iterator[_Span]:
 
 
 def _find_spans_at(entry: Entry, text: str, path: FragmentPath) -> Iterator[_Span]:
-    """Yield the occurrences of a text that fill a whole field, or whose replacement changes the part at a path."""
-    usual_parts = list_fragments(entry, path)
+    """Yield the occurrences of a text that are at ``path``, or that are a whole key, value or header.
+
+    An occurrence is at ``path`` if replacing the occurrence changes the fragment at that path.
+    """
+    original_fragments = list_fragments(entry, path)
     fields = _list_fields(entry)
     for span in _find_spans(entry, text):
         # A digit in front keeps a number valid, and changes its value.
         changed = _replace_spans(entry, [span], {span.text: re.sub(rb"(?=[0-9.])", b"1", span.text, count=1)})
-        parts = list_fragments(changed, path)
-        if span.text == fields[span.field] or (len(parts) == len(usual_parts) and parts != usual_parts):
+        fragments = list_fragments(changed, path)
+        if span.text == fields[span.field] or (
+            len(fragments) == len(original_fragments) and fragments != original_fragments
+        ):
             yield span
 
 
 def _remove_overlaps(spans: Collection[_Span]) -> list[_Span]:
-    """Return the spans in their order. Of two that overlap, the earlier or else the longer one remains."""
+    """Return the spans in order, without overlaps.
+
+    Of two overlapping spans, the earlier one is kept, or the longer one if both start at the same byte.
+    """
     kept: list[_Span] = []
     for span in sorted(spans, key=lambda span: (span.field, span.start, -span.end)):
         if not kept or (kept[-1].field, kept[-1].end) <= (span.field, span.start):

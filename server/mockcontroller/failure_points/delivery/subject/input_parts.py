@@ -20,7 +20,11 @@ _LAST_NUMBER = re.compile(rb"(.*?)([0-9]{1,18})([^0-9]*)", re.DOTALL)
 
 
 def divide_input(records: Sequence[InputRecord], partition_count: int, nth: int) -> list[Parts]:
-    """Divide each partition in the same ratio, since a file that is sorted by key would otherwise spare some."""
+    """Divide the records of each partition into parts, so that the third part begins at about record ``nth`` overall.
+
+    Each partition is divided in the same ratio. If the input were divided as a whole, a file that is sorted by key
+    would leave some partitions without records in some parts.
+    """
     share = Fraction(nth - 1, len(records) or 1)
     return [
         _divide_partition([record for record in records if record.slot % partition_count == index], share)
@@ -29,7 +33,10 @@ def divide_input(records: Sequence[InputRecord], partition_count: int, nth: int)
 
 
 def _divide_partition(records: list[InputRecord], share: Fraction) -> Parts:
-    """Give each part a record. If there are too few, the first and the last ones get them."""
+    """Divide the records of one partition into parts, with about ``share`` of the records in the first two parts.
+
+    Each part gets at least one record. If there are too few records, the first part and the last parts get them.
+    """
     ends = [0]
     for number, end_share in enumerate((share / 2, share, (1 + share) / 2), start=1):
         end = max(math.ceil(end_share * len(records)), ends[-1] + 1)
@@ -39,9 +46,10 @@ def _divide_partition(records: list[InputRecord], share: Fraction) -> Parts:
 
 
 def add_bad_records(partitions: Sequence[Parts], all_records: Sequence[InputRecord]) -> list[bytes]:
-    """Put an undecodable record and a tombstone before the third part, in two partitions. Returns their keys.
+    """Insert an undecodable record and a tombstone at the start of the third part, and return their keys.
 
-    They have no headers, since a copied event id could make a service take a real record for their duplicate.
+    The two records go to different partitions if possible. They have no headers, since a copied event id could make a
+    service discard a real record as a duplicate.
     """
     divided = [parts for parts in partitions if parts[-1]]
     if not divided:
@@ -56,14 +64,17 @@ def add_bad_records(partitions: Sequence[Parts], all_records: Sequence[InputReco
 
 
 def _iter_unused_keys(model: bytes, records: Sequence[InputRecord]) -> Iterator[bytes]:
-    """A tombstone must delete nothing, also where an id in the values stands for the key."""
+    """Yield keys that resemble ``model``, and that no input has as its key or as a word in its value.
+
+    A tombstone with such a key deletes nothing, even if the application takes its keys from an id in the values.
+    """
     used = {record.key for record in records}
     used.update(word for record in records for word in re.findall(rb"[\w-]+", record.value or b""))
     return (key for key in _iter_similar_keys(model) if key not in used)
 
 
 def _iter_similar_keys(model: bytes) -> Iterator[bytes]:
-    """Yield keys of the same form, so that the service can decode them."""
+    """Yield keys that have the same form as ``model``, so that the service can decode them."""
     if not decode_text(model).isprintable():
         # A byte of 128 or more would be invalid at the end of a string or a varint.
         yield from (model[:-1] + bytes([last]) for last in reversed(range(127)))

@@ -28,16 +28,17 @@ class InputRecord(NamedTuple):
 
     @property
     def size(self) -> int:
-        """About as many bytes as it takes in a batch."""
-        parts = [self.key, self.value, *(part for header in self.headers for part in header)]
-        return _RECORD_OVERHEAD + sum(len(part) for part in parts if part is not None)
+        """The approximate number of bytes that the record takes in a record batch."""
+        fragments = [self.key, self.value, *(fragment for header in self.headers for fragment in header)]
+        return _RECORD_OVERHEAD + sum(len(fragment) for fragment in fragments if fragment is not None)
 
 
 def load_input_records(settings: DeliverySettings, topic_index: int = 0) -> list[InputRecord]:
-    """Return a record for each line of ``--input`` that is not blank, or else numbered ones. Raises `OptionError`.
+    """Return a record for each line of ``--input`` that is not blank, or else numbered records. Raises `OptionError`.
 
-    All runs share one timestamp, since an application may copy it into its output. The numbered values go on from
-    one input topic to the next, so that a merged output tells them apart. Their keys are the same, as a join needs.
+    All runs share one timestamp, since an application may copy the timestamp into its output. The numbered values
+    continue from one input topic to the next (1 to 20, then 21 to 40), so that they stay distinct in a merged output.
+    The keys are the same in each topic, as a join requires.
     """
     if settings.input is None:
         lines = [str(topic_index * NUMBERED_COUNT + number) for number in range(1, NUMBERED_COUNT + 1)]
@@ -54,7 +55,11 @@ def load_input_records(settings: DeliverySettings, topic_index: int = 0) -> list
 
 
 def choose_slot(key: bytes | None, position: int, settings: DeliverySettings) -> int:
-    """Return the slot of a record. That is its ``position``, unless its key decides."""
+    """Return the number that, modulo the partition count, gives the partition of a record.
+
+    The number is the hash of the key if the input is partitioned by key, and otherwise the record's ``position`` in the
+    input.
+    """
     return hash_key(key) if settings.has_keyed_input and key is not None else position
 
 
@@ -69,7 +74,7 @@ def _parse_line(line: str, number: int, settings: DeliverySettings) -> RecordCon
 
 
 def _split_line(line: str, number: int, settings: DeliverySettings) -> tuple[str, str]:
-    """Return the key and the value."""
+    """Return the key and the value of the record for one line of text input."""
     if settings.keys is not None:
         return str((number - 1) % settings.keys + 1), line
     if settings.key_separator is None:

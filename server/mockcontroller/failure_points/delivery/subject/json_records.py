@@ -12,7 +12,7 @@ from mockcontroller.failure_points.delivery.model.output import shorten
 
 
 class RecordContent(NamedTuple):
-    """What a line of the input says about its record."""
+    """The key, the value and the headers that one line of the input file specifies."""
 
     key: bytes | None
     value: bytes | None
@@ -20,9 +20,10 @@ class RecordContent(NamedTuple):
 
 
 def parse_record(line: str) -> RecordContent:
-    """Return the record of a line. Raises `ValueError` with the invalid field."""
+    """Return the record that a JSON line specifies. Raises `ValueError` with a message that names the invalid field."""
     try:
-        # No field takes a number, and Python would reject a long integer in its own words.
+        # No field accepts a number. Integers are parsed as floats, since Python would reject a very long integer with
+        # an error message of its own.
         fields = json.loads(line, object_pairs_hook=_build_object, parse_int=float)
     except json.JSONDecodeError as error:
         raise ValueError(f"invalid JSON at column {error.colno}") from None

@@ -16,13 +16,14 @@ if TYPE_CHECKING:
 
 
 class OutputCommandError(UnjudgedRunError):
-    """The output of a run cannot be told."""
+    """``--output-command`` has failed or printed stale data, so the output of a run is unknown."""
 
 
 class OutputCommand:
-    """Reads the lines that each run adds. Its calls raise `OutputCommandError`.
+    """Runs ``--output-command`` to read the lines that each run adds. Its methods raise `OutputCommandError`.
 
-    The command may fail before a run, since the file or table does not exist yet. The same failure then means no lines.
+    The command may fail before the first run, since the file or table does not exist yet. The same failure at a later
+    time then means that there are no lines.
     """
 
     def __init__(self, command: Command) -> None:
@@ -46,13 +47,16 @@ class OutputCommand:
             )
 
     async def read(self, workspace: Workspace, *, may_be_absent: bool) -> list[Entry]:
-        """Return the lines that are new since the start of the run, and an entry for each that is gone."""
+        """Return the lines that are new since the start of the run, and an entry for each initial line that is gone."""
         result = await self._run(workspace)
         self._check_exit(result, may_be_absent=may_be_absent)
         return self._subtract_initial_lines(workspace.reader.read_lines(result))
 
     async def peek(self, workspace: Workspace) -> list[Entry] | None:
-        """Return the new lines while the application runs, or ``None`` after a failure, which its lock may cause."""
+        """Return the new lines while the application is still running, or ``None`` if the command fails.
+
+        A failure is no error here, since the application may hold a lock on the file or the database.
+        """
         result = await self._run(workspace)
         return self._subtract_initial_lines(workspace.reader.read_lines(result)) if result.exit == 0 else None
 

@@ -16,36 +16,47 @@ _DIGITS = string.digits.encode()
 _LOWERCASE = string.ascii_lowercase.encode()
 _UPPERCASE = string.ascii_uppercase.encode()
 _LOW_BYTES = bytes(range(128))
-"""A higher byte would be invalid at the end of a string or a varint."""
+"""The bytes that may vary in a binary id. A byte above 127 would be invalid at the end of a string or a varint."""
 
 _DATE = re.compile(rb"[12][0-9]{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12][0-9]|3[01])")
 _NUMBER = re.compile(rb"[0-9]+")
 _DECIMAL = re.compile(rb"-?[0-9]+\.[0-9]+")
 _LETTER = re.compile(rb"[A-Za-z]")
 _WORD_IN_BINARY = re.compile(rb"[0-9A-Za-z]{3,}")
-"""A shorter word in binary data is rather a part of a number."""
+"""Matches a word of at least three characters. A shorter word in binary data more likely belongs to a number."""
 _MIN_NUMBERS_OF_HASH = 3
-"""An id with so many numbers is a UUID or a hash, in which no single number may grow."""
+"""An id with at least this many groups of digits is taken for a UUID or a hash, in which no group may get longer."""
 _MAX_VARIED = 18
 _VARIED_BYTES = 3
 
 
 def is_binary(data: bytes) -> bool:
-    """Return whether a key or a value is no text. A length in such data would be wrong after an id has grown."""
+    """Return whether a key or a value is binary data instead of text.
+
+    An id in binary data must keep its length, since the data may have a length prefix that would become invalid.
+    """
     text = decode_text(data)
-    # A line feed at the start is the length of an Avro string, or the tag of a Protobuf field.
+    # Whitespace counts as text, except at the start: there, a line feed is the length of an Avro string or the tag of a
+    # Protobuf field.
     is_text = (text[:1] + "".join(text[1:].split())).isprintable()
     return not is_text and parse_json(text) is None
 
 
 class _Counter(NamedTuple):
-    """A form with some varying characters, which together spell a number. ``pieces`` are the texts around them."""
+    """A pattern for ids in which some characters vary like the digits of a counter, as in ``ORD-17`` and ``ORD-18``.
+
+    ``alphabets`` has the possible characters for each varying position. ``pieces`` are the fixed texts around those
+    positions.
+    """
 
     pieces: tuple[bytes, ...]
     alphabets: tuple[bytes, ...]
 
     def iter_ids(self, start: int, *, keeps_length: bool) -> Iterator[bytes]:
-        """Yield the ids after ``start``. They ascend if possible, since a service may skip an id below its latest."""
+        """Yield the ids whose counter is above ``start``, and then lower ones if ids of a fixed length run out.
+
+        The ids ascend for as long as possible, since a service may skip an id that is below the latest one it has seen.
+        """
         if not keeps_length:
             return map(self._spell, count(start + 1))
         capacity = math.prod(map(len, self.alphabets))
@@ -67,19 +78,25 @@ class _Counter(NamedTuple):
 
 
 class _Day(NamedTuple):
-    """A form with a date. Only whole days are added, since a count would give invalid months or seconds."""
+    """A pattern for ids that contain a date.
+
+    New ids advance the date by whole days, since counting up the digits would give invalid months or seconds.
+    """
 
     prefix: bytes
     suffix: bytes
 
     def iter_ids(self, start: int, *, keeps_length: bool) -> Iterator[bytes]:
-        """Yield the ids after the day with the ordinal ``start``. They always keep their length."""
+        """Yield an id for each day after the day with the ordinal ``start``. All these ids have the same length."""
         days = map(date.fromordinal, range(start + 1, date.max.toordinal()))
         return (self.prefix + day.isoformat().encode() + self.suffix for day in days)
 
 
 class IdSource:
-    """Hands out each id once, and none of the ``used`` ones. A plain number is above ``lowest_number``."""
+    """Generates new ids, each only once and none of them among the ``used`` ones.
+
+    An id that is a plain number starts above ``lowest_number``.
+    """
 
     def __init__(self, used: Iterable[bytes], lowest_number: int) -> None:
         self._used = set(used)
@@ -88,12 +105,13 @@ class IdSource:
         self._ids_by_form: dict[tuple[_Counter | _Day, bool], Iterator[bytes]] = {}
 
     def take(self, model: bytes, *, keeps_length: bool) -> bytes | None:
-        """Return a new id with the form of ``model``, or ``None`` if there is no further one of that length."""
+        """Return a new id with the form of ``model``, or ``None`` if no unused id of the required length is left."""
         if (model, keeps_length) not in self._ids_by_model:
             form, start = _read_form(model)
             if model.isdigit():
                 start = max(start, self._lowest_number)
-            # The ids of one form share a sequence, or each of them would have to skip those of all others.
+            # All models of one form share a sequence of new ids. With a sequence for each model, each sequence would
+            # have to skip the ids that all the others have generated.
             ids = self._ids_by_form.setdefault((form, keeps_length), form.iter_ids(start, keeps_length=keeps_length))
             self._ids_by_model[model, keeps_length] = ids
         new_id = next((each for each in self._ids_by_model[model, keeps_length] if each not in self._used), None)
@@ -103,7 +121,7 @@ class IdSource:
 
 
 def _read_form(model: bytes) -> tuple[_Counter | _Day, int]:
-    """Return the form of an id, and the number of that id in it."""
+    """Return the pattern of an id, and the position of that id in the sequence that the pattern generates."""
     if match := _DATE.search(model):
         year, month, day = map(int, match[0].split(b"-"))
         return _Day(model[: match.start()], model[match.end() :]), date(year, month, 1).toordinal() + day - 1
@@ -119,7 +137,7 @@ def _read_form(model: bytes) -> tuple[_Counter | _Day, int]:
 
 
 def _choose_alphabets(model: bytes) -> dict[int, bytes]:
-    """Return the index of each character that varies, with the characters that may stand there."""
+    """Return the index of each character that may vary in an id, with the characters that are allowed at that index."""
     start, end = 0, len(model)
     if is_binary(model):
         words = list(_WORD_IN_BINARY.finditer(model))

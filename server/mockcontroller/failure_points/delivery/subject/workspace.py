@@ -27,12 +27,15 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 _TEMP_DIR = "{temp_dir}"
-"""Stands for a service's temporary directory in its output. A command has TMPDIR instead."""
+"""The placeholder that replaces the path of a service's temporary directory in the service's output.
+
+This placeholder is not expanded in a command line. A command finds the directory in TMPDIR instead.
+"""
 
 
 @contextmanager
 def open_workspace(mock: AsyncMockCluster, settings: DeliverySettings, run_number: int) -> Iterator[Workspace]:
-    """Yield the workspace of a run. Its directories are removed afterwards, without following any link in them."""
+    """Yield the workspace of a run. Its directories are removed afterwards, without following symbolic links."""
     with tempfile.TemporaryDirectory(prefix="every-fault-", ignore_cleanup_errors=True) as directory:
         yield Workspace(mock, settings, run_number, Path(directory))
 
@@ -86,7 +89,10 @@ class Workspace:
 
 
 def _build_environment(temp_directory: str) -> dict[str, str]:
-    """Return the environment with another temporary directory, in which Kafka Streams keeps its state by default."""
+    """Return the environment variables that make a process use ``temp_directory`` for its temporary files.
+
+    Kafka Streams keeps its state there by default, and that state must not carry over to another run.
+    """
     # Java ignores TMPDIR.
     java_options = f'{os.environ.get("JAVA_TOOL_OPTIONS", "")} "-Djava.io.tmpdir={temp_directory}"'
     return {**os.environ, "TMPDIR": temp_directory, "JAVA_TOOL_OPTIONS": java_options.strip()}

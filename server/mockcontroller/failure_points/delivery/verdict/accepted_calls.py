@@ -1,4 +1,8 @@
-"""Follows the calls of ``--input-command``. A fault changes which calls are accepted, so each call needs an id."""
+"""Traces the incoming calls that ``--input-command`` makes to a service.
+
+That command prints a line for each call that the service has accepted. A fault changes which calls are accepted, so
+each line needs an id by which the call is recognized in other runs and in the outputs.
+"""
 
 from __future__ import annotations
 
@@ -15,28 +19,31 @@ if TYPE_CHECKING:
 
 
 def list_unaccepted_calls(ledger: Ledger, baseline: Baseline) -> list[Input]:
-    """Return the calls that the caller has printed only in the run without faults. Such a call has no offset."""
+    """Return the incoming calls that the service accepted in the baseline, but not in this run.
+
+    Each returned call has the offset `NO_OFFSET`, which marks it as not accepted.
+    """
     accepted_ids = {_read_id(call, baseline) for call in ledger.accepted_calls}
     calls = [call for call in baseline.first.ledger.accepted_calls if _read_id(call, baseline) not in accepted_ids]
     return [Input(ACCEPTED_CALLS, call.entry._replace(offset=NO_OFFSET)) for call in calls]
 
 
 def has_rejected_last_calls(ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether the last two calls have failed, so that the service may never have recovered.
+    """Return whether the last two incoming calls have both failed, so that the service may never have recovered.
 
-    A fault at the last write explains the failure of one call.
+    One failed call is not enough, since a fault at the last write explains that failure.
     """
     last_values = {call.entry.value for call in baseline.first.ledger.accepted_calls[-2:]}
     return len(last_values.intersection(call.entry.value for call in list_unaccepted_calls(ledger, baseline))) > 1
 
 
 def is_unaccepted(record: Input) -> bool:
-    """Return whether an input is a call that the caller has not printed."""
+    """Return whether an input is an incoming call that ``--input-command`` has not printed as accepted."""
     return record.topic == ACCEPTED_CALLS and record.entry.offset == NO_OFFSET
 
 
 def find_tracing_gap(baseline: Baseline) -> str | None:
-    """Return why the runs without faults do not show the outputs of each call, or ``None`` if they show them."""
+    """Return the reason why the baseline cannot match each incoming call with its outputs, or ``None`` if it can."""
     calls = baseline.first.ledger.accepted_calls
     if not calls:
         return None
@@ -66,7 +73,10 @@ def _shares_id(call: Input, baseline: Baseline) -> bool:
 
 
 def _read_id(call: Input, baseline: Baseline) -> object:
-    """Return the parts of a line that the outputs repeat. The rest of the line may vary, as a time does."""
+    """Return the id of an incoming call: the fragments of its printed line that the outputs repeat.
+
+    The rest of the line may vary between runs, as a timestamp does.
+    """
     links = filter(None, (baseline.call_links.get(source) for source in baseline.outputs.sources))
     return tuple(frozenset(list_fragments(call.entry, link.input_path)) for link in links)
 

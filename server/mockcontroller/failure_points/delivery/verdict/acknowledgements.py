@@ -31,7 +31,7 @@ class AcknowledgedRecord(NamedTuple):
 
 
 class Account:
-    """The state of each acknowledged record of a ledger, and the outputs of that run."""
+    """Checks what became of each record that a broker has acknowledged in one run, and collects the run's outputs."""
 
     def __init__(self, ledger: Ledger) -> None:
         self.ledger = ledger
@@ -51,11 +51,11 @@ class Account:
         """The records and lines of all outputs, with texts that name their topics."""
 
     def select(self, *states: RecordState) -> list[AcknowledgedRecord]:
-        """Return the records in these states."""
+        """Return the acknowledged records that are in any of these states."""
         return [record for record in self.records if record.state in states]
 
     def list_entries(self, topic: str) -> list[Entry]:
-        """Return the lines, or the records of a topic in their order.
+        """Return the stored records of a topic in their order, or the lines or HTTP requests if ``topic`` names those.
 
         A record that compaction or retention has removed still counts, since the broker cleans a log at any time.
         """
@@ -74,7 +74,10 @@ class Account:
         return [entry for write in self.ledger.writes if write.topic == topic for entry in write.entries]
 
     def list_abandoned(self, topic: str) -> list[Entry]:
-        """Return the records that a process has sent to a topic without an acknowledgement, before it exited with 0."""
+        """Return the records that a process sent to a topic and then gave up on.
+
+        These records got no acknowledgement, or their transaction was not committed, and yet the process exited with 0.
+        """
         succeeded = {index for index, attempt in enumerate(self.ledger.attempts) if attempt.result.exit == 0}
         writes = [write for write in self.ledger.writes if write.topic == topic]
         failed_writes = [write for write in writes if write.state is not WriteState.ACKNOWLEDGED]
@@ -97,7 +100,7 @@ class Account:
         is_before_start = 0 <= entry.offset < log.start_offsets.get(entry.partition, 0)
         if is_before_start and entry.position not in self._positions[write.topic]:
             return RecordState.DELETED if "DeleteRecords" in self.ledger.apis else RecordState.CLEANED
-        # Any position will do, since a restarted application may have sent the record again.
+        # The record counts as stored at any offset, since a restarted application may have sent it again.
         if entry.content in self._contents[write.topic]:
             return RecordState.STORED
         return RecordState.UNREADABLE if log.has_open_transaction else RecordState.LOST

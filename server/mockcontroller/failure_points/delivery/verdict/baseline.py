@@ -31,16 +31,16 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 _COMMIT_SAMPLE_SIZE = 2000
-"""The inputs that show the size of a batch. The commit of each takes a search."""
+"""How many inputs are examined to find the size of a batch. Finding the commit of each input takes a search."""
 
 
 class Baseline:
-    """The accounts of both runs without faults, and the settings by which another run is compared with them."""
+    """The two runs without faults, what they show about the application, and the settings for comparing other runs."""
 
     def __init__(self, first: Ledger, second: Ledger, settings: DeliverySettings) -> None:
         self.settings = settings
         self.varying_topics: list[str] = []
-        """The topics that would be judged, if the two runs had the same records there."""
+        """The written topics that would be judged if both runs without faults had the same records in them."""
         self.has_named_topics = bool(first.outputs.topics)
         self.outputs = first.outputs
         if self.outputs.is_undecided:
@@ -53,12 +53,12 @@ class Baseline:
         self.apis = first.apis | second.apis
         self.reads_input = bool(self.apis & READ_APIS)
         self.has_input = self.reads_input or bool(first.accepted_calls)
-        """Whether the runner knows what the application was given to do."""
+        """Whether the runner knows the application's input: the records that it reads, or the calls that it accepts."""
         self.starts_at_latest = second.latest_remedy is not None
 
     @cached_property
     def call_profiles(self) -> dict[str, CallProfile]:
-        """The profile of each dependency, by its name in a point."""
+        """The profile of the calls to each dependency, by the name that the dependency has in a case."""
         first, second = self.ledgers
         return {
             logs[0].dependency.api: build_profile(logs, self._count_processed(), is_called=bool(first.accepted_calls))
@@ -66,7 +66,11 @@ class Baseline:
         }
 
     def _count_processed(self) -> int:
-        """Return the number of inputs that cause calls. An input that is filtered usually causes none."""
+        """Return the estimated number of inputs that cause dependency calls.
+
+        An input that the application filters out usually causes no call, so the inputs with an output are counted if
+        possible.
+        """
         traced_count = sum(map(self.traces.has_output, self.traces.routes))
         return traced_count or len(self.list_work(self.first.ledger)) or self.record_count
 
@@ -82,11 +86,11 @@ class Baseline:
         return {ACCEPTED_CALLS, *(committed_topics or topics)}
 
     def list_work(self, ledger: Ledger) -> list[Input]:
-        """Return the inputs of a run that are not in a lookup table."""
+        """Return the inputs of a run that the application must process, which excludes the records of lookup tables."""
         return [record for record in ledger.inputs if record.topic in self.work_topics]
 
     def list_uncommitted(self, ledger: Ledger) -> list[Input]:
-        """Return the inputs outside lookup tables that the application would get again after a run."""
+        """Return the inputs of a run that no commit covers, except for the records of lookup tables."""
         return [record for record in self.list_work(ledger) if not ledger.is_committed(record)]
 
     def is_backlog_unusual(self, ledger: Ledger) -> bool:
@@ -99,7 +103,11 @@ class Baseline:
         return {source: self._find_link(source) for source in [*self.outputs.sources, *self.first.ledger.other_topics]}
 
     def _find_link(self, source: str) -> Link | None:
-        """Return the link between the inputs of one run and an output of the other, since an id must be in each run."""
+        """Return the link from the inputs to one output, or ``None`` if that output has no link.
+
+        The inputs are taken from the second run and the output from the first, since an id must be the same in each
+        run.
+        """
         if self._compares_last(source):
             # A last value results from many inputs.
             return None
@@ -114,7 +122,8 @@ class Baseline:
         has_same_records = Counter(entry.content for entry in first) == Counter(entry.content for entry in second)
         if has_same_records or count_texts(first) != count_texts(second):
             return link
-        # The same texts may have other ids in each run, if the user compares only a part, such as a count.
+        # Both runs have the same compared texts, but may pair them with different ids. That happens if the user
+        # compares only a fragment of each record, such as a count. The link is then uncertain.
         index = InputIndex(link, inputs)
         first_ids, second_ids = (
             Counter((entry.text, index.find_ids(entry)) for entry in entries) for entries in (first, second)
@@ -135,14 +144,15 @@ class Baseline:
         }
 
     def list_untraced_outputs(self) -> list[str]:
-        """Return the judged outputs that have records, and no certain link."""
+        """Return the judged outputs that have records in the baseline, but no certain link to the inputs."""
         return [source for source, entries in self.first.outputs.items() if entries and not self.is_traced(source)]
 
     @cached_property
     def call_links(self) -> dict[str, Link]:
-        """The links from the lines of ``--input-command``.
+        """For each output, the link from the lines that ``--input-command`` prints for its accepted calls.
 
-        The user must give each call an id that reaches each judged output, so a link to such an output is certain.
+        The user must give each incoming call an id that reaches each judged output, so a link to a judged output is
+        certain.
         """
         calls = self.second.ledger.accepted_calls
         links = {source: find_link(calls, self.first.list_entries(source)) for source in self.links if calls}
@@ -154,25 +164,28 @@ class Baseline:
 
     @cached_property
     def traces(self) -> Traces:
-        """The traces of the first run's inputs."""
+        """The outputs that each input reached in the first run without faults."""
         return Traces(self.links, self.call_links, self.list_work(self.first.ledger), self.first.outputs)
 
     @cached_property
     def routes(self) -> set[Route]:
-        """The different routes of the first run's inputs."""
+        """The distinct routes of the inputs in the first run without faults.
+
+        A *route* is the topic of an input, together with the outputs that the input reached.
+        """
         return set(self.traces.routes.values())
 
     @cached_property
     def inputs_without_output(self) -> set[Input]:
-        """The traceable inputs of the first run that lack an output."""
+        """The traceable inputs that reached no output in the first run without faults, or fewer than others did."""
         return set(self.traces.list_without_output(self.routes))
 
     @cached_property
     def waiting_inputs(self) -> set[Input]:
-        """The inputs that the first run leaves to a later process, as when they do not fill a batch.
+        """The inputs that the first run without faults leaves to a later process, as when they do not fill a batch.
 
-        An uncommitted input shows such a wait only if the application commits any offset, and has the same group in
-        each run.
+        These inputs are uncommitted and lack an output. The set is empty unless the application commits some offset and
+        uses the same group in each run, since an uncommitted input otherwise does not show that it waits.
         """
         first, second = self.ledgers
         if set(first.groups).isdisjoint(second.groups) or not any(map(first.is_committed, first.inputs)):
@@ -185,9 +198,10 @@ class Baseline:
 
     @cached_property
     def max_waiting_count(self) -> int:
-        """How many inputs may wait for a full batch in another run.
+        """How many inputs may rightly stay uncommitted in a run with faults, because they wait for a full batch.
 
-        That is as many as wait in the first run, or one less than its largest commit has covered.
+        The limit is the larger of two numbers from the first run without faults: the inputs that stayed uncommitted,
+        and one less than the inputs that the largest commit covered. The limit is 0 if no input waits in that run.
         """
         if not self.waiting_inputs:
             return 0
@@ -196,22 +210,25 @@ class Baseline:
         return max(len(self.list_uncommitted(ledger)), max(batch_sizes.values(), default=0) - 1)
 
     def estimate_outputs(self, source: str, input_count: int) -> int:
-        """Return how many records of an output so many inputs stand for, where no link shows that."""
+        """Estimate how many records ``input_count`` inputs cause in an output, for use where no link shows that number.
+
+        The estimate uses the baseline's average number of records for each input, rounded up.
+        """
         processed_count = max(len(self.list_work(self.first.ledger)) - len(self.waiting_inputs), 1)
         return input_count * math.ceil(self.count_records(source) / processed_count)
 
     def count_records(self, source: str) -> int:
-        """Return the number of compared records in a topic, or that of the lines."""
+        """Return the number of compared records or lines that one output has in the first run without faults."""
         entries = self.first.list_entries(source)
         return len(list_last_values(entries) if self._compares_last(source) else entries)
 
     @property
     def record_count(self) -> int:
-        """The number of compared records and lines."""
+        """The number of compared records and lines in all outputs of the first run without faults."""
         return sum(map(self.count_records, self.outputs.sources))
 
     def compare_texts(self, source: str, account: Account) -> OutputDifference:
-        """Return how the texts of a run's output differ from those of the first run."""
+        """Return how the texts in one output of a run differ from those in the first run without faults."""
         actual = account.outputs[source]
         expected = self.first.outputs[source]
         if self._compares_last(source):
@@ -219,10 +236,10 @@ class Baseline:
         return OutputDifference.of(actual, expected)
 
     def differs_only_in_earlier_values(self, account: Account) -> bool:
-        """Return whether ``--compare last`` would find no difference in a run that differs."""
+        """Return whether a run differs from the baseline, but ``--compare last`` would find no difference."""
         sources = [source for source in self.outputs.sources if any(self.compare_texts(source, account))]
         pairs = [(self.first.outputs[source], account.outputs[source]) for source in sources]
-        # The requests to one path share a key, but the last does not replace the others.
+        # The HTTP requests to one path share a key, but the last request does not replace the earlier ones.
         return bool(pairs) and HTTP_OUTPUT not in sources and all(have_equal_last_values(*pair) for pair in pairs)
 
     def _compares_last(self, source: str) -> bool:
@@ -230,7 +247,10 @@ class Baseline:
 
 
 def _build_agreement(first: Ledger, second: Ledger, settings: DeliverySettings) -> Callable[[str], bool]:
-    """Return a function that tells whether two runs agree on a written topic, as they must on a judged one."""
+    """Return a function that tells whether the two runs without faults have the same records in a written topic.
+
+    Only a topic on which both runs agree can be judged.
+    """
     outputs = Outputs(sorted({*first.other_topics, *second.other_topics}))
     baseline = Baseline(replace(first, outputs=outputs), replace(second, outputs=outputs), settings)
     compare_second = cache(lambda: ComparedRun(baseline.second, baseline))

@@ -1,6 +1,7 @@
-"""Decides whether an application without input may have told its caller of a failed write.
+"""Decides whether an application that reads no input may have reported a failed write to its caller.
 
-Such a caller still has the record, and can send it again.
+The *caller* is whoever gave the application the record, such as a script or an HTTP client. A caller that learns of the
+failure still has the record, and can send it again.
 """
 
 from __future__ import annotations
@@ -17,14 +18,15 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 _CLIENT_LOG_LINE = re.compile(r"%[0-7]\|[0-9.]+\|[A-Z]+\|.*")
-"""librdkafka prints these by itself, also in an application that never learns of the error."""
+"""Matches a log line of librdkafka, which the library prints even if the application never learns of the error."""
 _TIME = re.compile(r"[0-9]{1,2}:[0-9]{2}(:[0-9]{2}([.,][0-9]+)?)?\b")
 
 
 def is_default_rejection(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether a default case has rejected a write of an application without input.
+    """Return whether a default case has rejected a write of an application that reads no input.
 
-    The caller of such an application may handle whatever follows. Naming the case in ``--faults`` makes it wrong.
+    Such a case is not wrong, since the application's caller may handle the failure. The result is False if the user has
+    named the faults in ``--faults``, so the case can then be wrong.
     """
     rejects_write = any(injection.is_fatal_error and injection.point.api == "Produce" for injection in case)
     is_default = baseline.settings.named_faults is None
@@ -32,28 +34,33 @@ def is_default_rejection(case: Case, ledger: Ledger, baseline: Baseline) -> bool
 
 
 def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether any caller can have learnt of the failed write.
+    """Return whether the application may have reported the failed write to a caller.
 
-    A service with ``--setup`` is taken to get its work from that command, as an outbox does, and so has no caller.
+    A command may have done so if it has exited with an error, or printed something that it does not print in the
+    baseline. A service is assumed to have a caller unless it has a ``--setup``. Such a service is assumed to get its
+    work from that command, as an outbox relay does.
     """
     if baseline.settings.service:
         return not ledger.has_setup
-    # What a further run prints, such as that nothing is left, is no response to the caller.
+    # Ignore the rerun. What the application prints then, such as that nothing is left, is no response to the caller.
     ledger = ledger.before_rerun or ledger
     return any(attempt.result.exit for attempt in ledger.attempts) or _has_new_line(ledger, baseline)
 
 
 def list_new_lines(output: str, baseline: Baseline) -> list[str]:
-    """Return the lines of a kind that no run without faults has printed."""
+    """Return the lines of ``output`` that no run without faults has printed, ignoring numbers, ids and times.
+
+    The log lines of librdkafka are ignored too.
+    """
     usual_forms = {form for usual in baseline.ledgers for form, _ in _read_numbers(usual)}
     lines = _CLIENT_LOG_LINE.sub("", output).splitlines()
     return [line for line in lines if mask_numbers(_TIME.sub("", line)) not in usual_forms]
 
 
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether the application has printed anything unusual.
+    """Return whether the application has printed anything that it does not print in the baseline.
 
-    A time is not unusual, and neither is a number that differs between the two runs without faults.
+    A different time does not count, and neither does a number that differs between the two runs without faults.
     """
     first, second = map(_read_numbers, baseline.ledgers)
     return any(
@@ -63,7 +70,11 @@ def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def _read_numbers(ledger: Ledger) -> dict[tuple[str, int], set[str]]:
-    """Return the printed numbers by the form of their line and their position. Position 0 is the line itself."""
+    """Return the numbers that the application has printed, by the form of their line and their position in that line.
+
+    The *form* is the line with its numbers masked. Positions count from 1. Each form also has an entry at position 0,
+    so that a line without numbers is recorded too.
+    """
     numbers = defaultdict(set)
     output = "\n".join(attempt.result.output for attempt in ledger.attempts)
     output = _TIME.sub("", _CLIENT_LOG_LINE.sub("", output))

@@ -1,7 +1,8 @@
-"""Judges the records whose text has changed, in a run whose input had other offsets or further records.
+"""Judges the output records whose text has changed, in a run whose input had other offsets or additional records.
 
-A correct service may copy an offset into its output, put a bad record into a batch, or count that record. So a changed
-text is not wrong in such a run. If the change could hide a loss, the case does not count.
+A correct service may copy an offset into its output, put a bad record (a tombstone or an undecodable record) into a
+batch, or count that record. So a changed text is not wrong in such a run. If the change could hide a loss, the case
+does not count.
 """
 
 from __future__ import annotations
@@ -23,17 +24,17 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.evidence import Evidence
 
 _UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
-"""What remains of that value after a lenient decoding."""
+"""What remains of `UNDECODABLE_VALUE` after an application has decoded it and dropped the invalid bytes."""
 _SAMPLE_SIZE = 500
 
 
 class AllowedChanges(NamedTuple):
-    """The new texts of one output that the unusual input of a run explains."""
+    """The new texts in one output that are not wrong, because the run's input had other offsets or further records."""
 
     texts: Counter[str]
     example: str | None = None
     is_unchecked: bool = False
-    """Whether a change may hide a loss, since no link traces the record, or no offset explains the change."""
+    """Whether a change may hide a loss, since the output has no certain link or no offset explains the change."""
 
 
 def find_allowed_changes(source: str, evidence: Evidence) -> AllowedChanges:
@@ -57,7 +58,11 @@ def find_allowed_changes(source: str, evidence: Evidence) -> AllowedChanges:
 
 
 def find_untraced_change(source: str, evidence: Evidence) -> str | None:
-    """Return a new text of an output without a certain link, if new texts may stand for all of its missing records."""
+    """Return one new text of an output if its missing records may merely have changed, and otherwise ``None``.
+
+    Missing records may merely have changed if three conditions hold: the run's input may rightly change texts, the
+    output has no certain link, and the output has at least as many new records as missing ones.
+    """
     run = evidence.run
     comparison = evidence.comparisons.get(source)
     if comparison is None or not run.ledger.input_log.may_change_outputs or run.traces.indexes[source].has_link:
@@ -65,15 +70,17 @@ def find_untraced_change(source: str, evidence: Evidence) -> str | None:
     bad_keys = run.ledger.input_log.bad_keys
     bad_results = {entry.text for entry in run.account.outputs[source] if _shows_bad_record(entry, bad_keys)}
     new_texts = [text for text in comparison.unexpected.elements() if text not in bad_results]
-    # A last value that has changed is only unexpected. Any other changed record is also missing.
+    # With --compare last, a changed value is listed only as unexpected. Any other changed record is also listed as
+    # missing.
     has_changes = bool(new_texts) and (bool(comparison.missing) or run.baseline.settings.compares_last)
     return new_texts[0] if has_changes and len(comparison.missing) <= len(new_texts) else None
 
 
 def select_altered(changes: Sequence[Change], source: str, run: ComparedRun) -> list[Change]:
-    """Return the changes that no offset, time or serial number explains.
+    """Return the changes that cannot be explained by a different offset, timestamp or serial number.
 
-    Those change only numbers, and no number that each usual record copies from its input.
+    A change is explained if only numbers differ, and the record still has each fragment that all baseline records copy
+    from their inputs.
     """
     if not changes:
         return []

@@ -27,7 +27,11 @@ if TYPE_CHECKING:
 
 
 class ComparedRun:
-    """A run beside the runs without faults. Its ``inputs`` include those that only the latter have got."""
+    """Compares the outputs of one run with the baseline.
+
+    ``inputs`` also includes the inputs that only the baseline has: records that were deleted from this run's input
+    topics, and incoming calls that the service did not accept in this run.
+    """
 
     def __init__(self, account: Account, baseline: Baseline) -> None:
         self.account = account
@@ -40,7 +44,7 @@ class ComparedRun:
         self.traces = Traces(baseline.links, baseline.call_links, self.work, account.outputs)
 
     def compare(self, source: str) -> Comparison:
-        """Return how a judged output differs."""
+        """Return how one judged output of this run differs from the same output in the baseline."""
         comparison = self._compare_records(source)
         if source == HTTP_OUTPUT and self.baseline.settings.forwards_http and comparison.unexpected:
             actual, expected = self.account.outputs[source], self.baseline.first.outputs[source]
@@ -50,7 +54,8 @@ class ComparedRun:
     def _compare_records(self, source: str) -> Comparison:
         index = self.traces.indexes[source]
         if not index.has_link and self.ledger.originals:
-            # No run has shown which texts the generated inputs cause. The report lists this output as not tried.
+            # The runner has generated copies of the input, and no baseline shows which texts those copies cause. The
+            # report lists this output as not tried.
             return Comparison([], Counter(), Counter())
         if not index.has_link:
             difference = self.baseline.compare_texts(source, self.account)
@@ -60,13 +65,14 @@ class ComparedRun:
         expected = self.baseline.first.outputs[source]
         ignores_texts = self.baseline.settings.compares_ids
         comparison = compare_ids(source, actual, expected, index, self.build_terms(source, ignores_texts=ignores_texts))
-        # Generated inputs change each total, and no run has shown the right one.
+        # Skip the records without an id, such as totals: generated inputs change each total, and no baseline shows the
+        # right value.
         if ignores_texts or self.ledger.originals:
             return comparison
         return self._add_records_without_id(source, comparison, index)
 
     def build_terms(self, source: str, *, ignores_texts: bool) -> IdTerms:
-        """Return the terms on which an output with a certain link is compared."""
+        """Return the settings with which `compare_ids` compares one output that has a certain link."""
         ids = self.traces.indexes[source].ids
         original_ids = {
             copy_id: original_id
@@ -81,14 +87,17 @@ class ComparedRun:
         return IdTerms(ignores_texts, original_ids, optional_ids, allows_any_words=bool(self.ledger.input_log.bad_keys))
 
     def build_missing_records(self, source: str, texts: Counter[str], first_number: int = 0) -> list[MissingRecord]:
-        """Return a record without ids for each of these missing texts."""
+        """Return a `MissingRecord` without ids for each of these texts, numbered from ``first_number``."""
         return [
             MissingRecord(source, text, number, origins=origins)
             for number, (text, origins) in enumerate(self._suggest_origins(source, texts), first_number)
         ]
 
     def _suggest_origins(self, source: str, texts: Counter[str]) -> Iterator[tuple[str, tuple[Input, ...]]]:
-        """Yield each missing text with its likely inputs. Of several equal texts, the ids tell which are missing."""
+        """Yield each missing text with the inputs that it probably results from, by a link that may be uncertain.
+
+        If several records have the same text, their ids show which of the records are missing.
+        """
         if not texts:
             return
         index = self.traces.likely_indexes[source]
@@ -104,7 +113,7 @@ class ComparedRun:
                 yield text, list_inputs(next(absent_ids, frozenset()))
 
     def _add_records_without_id(self, source: str, comparison: Comparison, index: InputIndex) -> Comparison:
-        """Return the comparison of an output by ids, extended by that of its other records by their texts."""
+        """Extend an output's comparison by ids with its records that have no id, which are compared by text."""
         usual_entries = self.baseline.first.outputs[source]
         expected = select_without_id(usual_entries, usual_entries, index)
         actual = select_without_id(self.account.outputs[source], usual_entries, index)
@@ -113,7 +122,8 @@ class ComparedRun:
         missing_texts = difference.lost - Counter(change.usual.text for change in changes)
         first_number = max((record.number + 1 for record in comparison.missing), default=0)
         missing = self.build_missing_records(source, missing_texts, first_number)
-        # If there are as many such records as inputs, each of them may belong to one input.
+        # Only a few records without an id can be totals. If there are as many as there are inputs, each may belong to
+        # one input.
         if missing and len(expected) < len(self.work) and self._traces_each_input(source):
             missing = [record._replace(is_summary=True) for record in missing]
         return comparison._replace(
@@ -124,13 +134,13 @@ class ComparedRun:
         )
 
     def _traces_each_input(self, source: str) -> bool:
-        """Return whether each input of the run without faults has its own record in an output."""
+        """Return whether, in the baseline, the id of every input appears in this output."""
         usual = self.baseline.first
         traced = {record.identity for record in self.traces.indexes[source].find_origins(*usual.outputs[source])}
         return all(record.identity in traced for record in self.baseline.list_work(usual.ledger))
 
     def _list_removed_inputs(self) -> list[Input]:
-        """Return the inputs of the run without faults that are before the start of this run's logs."""
+        """Return the baseline's inputs that were deleted in this run, because their offsets are below the log start."""
         logs = self.ledger.logs
         return [
             record
@@ -154,7 +164,10 @@ def _select(entries: Sequence[Entry], texts: Counter[str]) -> list[Entry]:
 
 
 def _pair_changes(missing: Sequence[Entry], new: Sequence[Entry]) -> Iterator[Change]:
-    """Pair the records without an id: first those that differ only in numbers, and then any others."""
+    """Pair missing records with the new records that have probably replaced them, where neither has an id.
+
+    Records that differ only in numbers are paired first, and the remaining ones in their order.
+    """
     missing_by_form = defaultdict(list)
     for entry in reversed(missing):
         missing_by_form[mask_numbers(entry.text)].append(entry)

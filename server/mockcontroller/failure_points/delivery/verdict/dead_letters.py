@@ -1,6 +1,7 @@
 """Recognizes the records that went to another topic after a failed write or a bad record.
 
-A dead letter must contain the record that was to be written, or its input. A mere error message restores nothing.
+A *dead letter* must contain the value of the record that was to be written, or that of its input. A mere error message
+does not count, since nobody could restore the record from it.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class LetterKind(enum.IntEnum):
-    """How far a dead letter restores its record. The best kind comes first."""
+    """How reliably a dead letter preserves the record that it contains. The most reliable kind comes first."""
 
     FINAL = enum.auto()
     PENDING = enum.auto()
@@ -33,7 +34,7 @@ class LetterKind(enum.IntEnum):
 
 
 class DeadLetter(NamedTuple):
-    """A record that contains the value of another record."""
+    """A record in another topic that contains the value of an input, or of an output that could not be written."""
 
     topic: str
     entry: Entry
@@ -41,7 +42,7 @@ class DeadLetter(NamedTuple):
 
 
 class DeadLetters:
-    """The records that some ``topics`` of a run have gained over those of a run without faults."""
+    """Searches for dead letters among the records that ``topics`` have in this run, and lack in the baseline."""
 
     def __init__(self, account: Account, baseline: Baseline, topics: Collection[str]) -> None:
         build_search = partial(ValueSearch, has_default_input=baseline.settings.input is None)
@@ -60,7 +61,7 @@ class DeadLetters:
                 self._gains[topic] = build_search(gained)
                 self._usual[topic] = build_search(usual_entries)
         self.topics = tuple(self._gains)
-        """The topics that have new records, after a failed write or a bad record."""
+        """The topics that have gained records over the baseline, in a run with a failed write or a bad record."""
 
     def find(self, value: bytes | None) -> list[DeadLetter]:
         """Return the dead letters that contain a value, the best ones first."""
@@ -72,7 +73,7 @@ class DeadLetters:
 
     def _search(self, value: bytes) -> Iterator[DeadLetter]:
         for topic, gains in self._gains.items():
-            # An audit topic has the value in any case, and nobody looks there for failures.
+            # A topic that has the value in the baseline too is an audit log, in which nobody looks for failures.
             if not self._usual[topic].contains(value):
                 for entry, is_certain in gains.find(value):
                     yield DeadLetter(topic, entry, self._find_kind(topic, entry) if is_certain else LetterKind.DOUBTFUL)
@@ -86,7 +87,7 @@ class DeadLetters:
 class LetterClaims:
     """Assigns dead letters to the inputs and the missing records of a run.
 
-    A letter restores a value only once for each output, so that two equal inputs need two letters.
+    Within one output, each letter accounts for a given value only once, so two equal inputs need two letters.
     """
 
     def __init__(self, run: ComparedRun, dead_letters: DeadLetters) -> None:
@@ -99,13 +100,13 @@ class LetterClaims:
         self._values: dict[str, dict[object, list[bytes | None]]] = {}
 
     def find_for_input(self, record: Input, source: str) -> DeadLetter | None:
-        """Return the letter that can restore the records of an input in one output."""
+        """Return the dead letter from which an input's records in one output can be restored, or ``None``."""
         if (record, source) not in self._by_input:
             self._by_input[record, source] = self._claim(record.entry.value, source)
         return self._by_input[record, source]
 
     def find_for_record(self, record: MissingRecord) -> DeadLetter | None:
-        """Return the letter that has the known input of a missing record, or else the record's own value."""
+        """Return the dead letter that contains a missing record's known input, or else that record's own value."""
         if not self._dead_letters.topics:
             return None
         if record not in self._by_record:
@@ -119,7 +120,7 @@ class LetterClaims:
         values = self._values[record.source]
         for value in dict.fromkeys([*values[record.text], *values[record.ids]]):
             if value in self._input_values:
-                # The letter may be that of another input, which equals this record.
+                # The record's value equals that of an input, so the letter may belong to that input instead.
                 letter = self._claim(value, record.source)
                 letter = letter and letter._replace(kind=LetterKind.DOUBTFUL)
             else:
@@ -130,9 +131,10 @@ class LetterClaims:
         return None
 
     def _collect_values(self, source: str) -> dict[object, list[bytes | None]]:
-        """Return the values that the records of an output may have had, by their texts and by their ids.
+        """Return the values that the missing records of an output may have had, by compared text and by id.
 
-        The writes of this run count too, since a value may vary outside its compared text, or be regrouped.
+        The values come from the baseline and from what this run has sent. The latter are needed because a value may
+        vary between runs outside its compared text, and because this run may group the inputs into other batches.
         """
         expected = self._run.baseline.first.list_entries(source)
         usual_texts = count_texts(expected)

@@ -14,36 +14,43 @@ if TYPE_CHECKING:
 
 
 class MissingRecord(NamedTuple):
-    """A record that an output has without faults, and lacks in this run.
+    """A record that an output has in the baseline, and lacks in the judged run.
 
-    A batch appears once for each input that it lacks, since each of those inputs can have another fate.
+    A missing batch gives one `MissingRecord` for each of its missing inputs, since each of those inputs can have a
+    different fate.
     """
 
     source: str
     text: str
     number: int
-    """This tells the missing records of one output apart. The inputs of one batch have the same number."""
+    """A serial number among the missing records of one output. The entries for one batch share a number."""
     ids: frozenset[str] = frozenset()
-    """The missing ids. Only an output with a certain link has any."""
+    """The input ids that are missing with this record. Empty unless the output has a certain link."""
     origins: tuple[Input, ...] = ()
-    """The inputs with those ids. If there are no ids, these are the inputs that an uncertain link suggests."""
+    """The inputs that have the missing ``ids``. Without ids, these are the inputs that an uncertain link suggests."""
     is_required: bool = True
-    """False in a topic that is not judged, unless the application has given up a write of this record."""
+    """Whether the run must deliver this record.
+
+    In a topic that is not judged, a record is required only if the application tried to write it and gave up.
+    """
     is_summary: bool = False
-    """Whether the record has no id although each input has its own record in that output, as a total does."""
+    """Whether the record is probably a total: it has no id, and each input has another record in the same output."""
     substitute: str | None = None
-    """The text of a regrouped record that has these ids, but may be an error message or a repetition."""
+    """The text of another record that has the missing ids, but may be only an error message or a repetition."""
     rule: Rule | None = None
-    """The first rule that covers the record."""
+    """The first rule in `rules` that covers this record, or ``None`` if no rule does."""
 
     @property
     def origin(self) -> Input | None:
-        """The one input that the record certainly results from. The record of a join has none."""
+        """The one input that the record certainly results from.
+
+        The value is ``None`` if the input is not known, or if there are several, as for the result of a join.
+        """
         return self.origins[0] if len(self.ids) == len(self.origins) == 1 else None
 
     @property
     def fate(self) -> Fate | None:
-        """The fate that the record gives to its input."""
+        """The fate that this missing record implies for its input: that of its rule, or lost if no rule covers it."""
         return Fate.LOST if self.rule is None else self.rule.fate
 
 
@@ -54,29 +61,36 @@ def count_missing(records: Iterable[MissingRecord]) -> Counter[tuple[str, str]]:
 
 
 class Change(NamedTuple):
-    """An unexpected record, and the usual record with the same ids. Both may also have no id at all."""
+    """An unexpected record (``actual``), paired with the baseline's record that has the same ids (``usual``).
+
+    If ``has_id`` is false, neither record has an id.
+    """
 
     usual: Entry
     actual: Entry
     has_id: bool
     is_replacement: bool
-    """False if the output also has the usual record."""
+    """True if the unexpected record has replaced the baseline's record. False if the output has both."""
 
 
 class Comparison(NamedTuple):
-    """How one output of a run differs from that of the first run without faults."""
+    """How one output of a run differs from the same output in the first run without faults."""
 
     missing: Sequence[MissingRecord]
     duplicated: Counter[str]
     unexpected: Counter[str]
     changes: Sequence[Change] = ()
-    """The unexpected records that have a usual counterpart."""
+    """The unexpected records that correspond to a record of the baseline, each paired with that record."""
     is_regrouped: bool = False
-    """Whether the inputs are grouped into other records than without faults."""
+    """Whether the inputs are grouped into records differently than in the baseline, as with other batch boundaries."""
     uncompared: Sequence[str] = ()
-    """The texts of the regrouped records of which only the ids could be checked."""
+    """The texts of the records that group the inputs differently than the baseline, so only their ids were checked."""
     unchecked_requests: Sequence[str] = ()
-    """The new texts of the requests that were taken for replays, or for usual requests with the API's own ids."""
+    """The texts of the HTTP requests that differ from the baseline, and were accepted without checking their content.
+
+    Each was taken for a replay of a delivered input, or for a baseline request with another id that the API has
+    assigned.
+    """
 
     @property
     def is_equal(self) -> bool:

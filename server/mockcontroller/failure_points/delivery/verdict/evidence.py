@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 class Evidence:
-    """What a run shows about the whereabouts of its inputs. ``comparisons`` are those of the judged outputs."""
+    """The facts about one run that the rules use to explain missing records.
+
+    ``comparisons`` has the comparison with the baseline for each judged output.
+    """
 
     def __init__(
         self,
@@ -34,7 +37,10 @@ class Evidence:
         self.comparisons = comparisons
         self.case = case
         self.has_wrong_control = has_wrong_control
-        """Whether a run with the same parts of the input and without any fault has differed from the baseline."""
+        """Whether the *control* has differed from the baseline too.
+
+        The control is a run that gets the input in the same parts as this run, without any fault.
+        """
         self.stop_risk = find_stop_risk(run.ledger, run.baseline)
         self.skips: Skips = Skips(run)
         # A topic that gets dead letters without faults too may be among the judged outputs.
@@ -45,7 +51,7 @@ class Evidence:
 
     @cached_property
     def failed_calls(self) -> set[Input]:
-        """The calls that were not accepted, and that have none of their outputs."""
+        """The incoming calls that the service did not accept, and that have no record in any output."""
         return {call for call in self.run.unaccepted_calls if not self.run.traces.has_output(call)}
 
     @cached_property
@@ -59,9 +65,11 @@ class Evidence:
 
     @cached_property
     def waiting_inputs(self) -> set[Input]:
-        """The uncommitted inputs, if they wait behind a stop or for a full batch.
+        """The uncommitted inputs that may rightly be left to a later process.
 
-        If more inputs are uncommitted than an incomplete batch explains, a further run must deliver them.
+        Inputs may wait because the service has stopped at a bad record or an expired offset, or because they do not
+        fill a batch. If more inputs are uncommitted than an incomplete batch explains, the set is empty, and a rerun
+        must deliver them.
         """
         uncommitted = self.baseline.list_uncommitted(self.ledger)
         if self.stop_risk is not None:
@@ -87,10 +95,11 @@ class Evidence:
         return self.stop_risk is not None or (self.ledger.result.exit != 0 and not had_finished)
 
     def list_likely_owners(self, records: Sequence[MissingRecord]) -> list[Input]:
-        """Return the inputs that can account for all these records of one output, or none if there are too few.
+        """Return the inputs that can explain all these missing records of one output, or an empty list if too few can.
 
-        The records have no certain input. So they may belong to any input that has a dead letter, has expired or
-        waits. Each such input accounts for at most as many records as an average input has in that output.
+        We do not know for certain which inputs these records came from. So they may belong to any input that has a dead
+        letter, has expired, or rightly stays uncommitted. Each such input explains at most as many records as an
+        average input has in that output.
         """
         source = records[0].source
         usually_waiting = {record.identity for record in self.baseline.waiting_inputs}
@@ -102,7 +111,11 @@ class Evidence:
         return owners if count_missing(records).total() <= self.baseline.estimate_outputs(source, len(owners)) else []
 
     def _list_possible_owners(self, records: Sequence[MissingRecord]) -> list[Input]:
-        """Return the inputs that these records name, and the inputs that have no record of their own there."""
+        """Return the inputs that these missing records of one output may have come from.
+
+        These are the inputs whose ids the records have. If any of the records has no id, the result also includes each
+        input whose id appears in that output neither in the baseline nor in this run.
+        """
         source = records[0].source
         index = self.run.traces.indexes[source]
         named = {origin for record in records if record.ids for origin in record.origins}
@@ -113,6 +126,6 @@ class Evidence:
         return [record for record in self.run.work if record not in excluded]
 
     def _is_elsewhere(self, record: Input, source: str) -> bool:
-        # A failed call is no owner, since each output of a call has the id of that call.
+        # A failed incoming call explains no record here, since each output of a call has the id of that call.
         is_unprocessed = record in self.expired_inputs or record in self.waiting_inputs
         return is_unprocessed or self.claims.find_for_input(record, source) is not None

@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
 
 class Fate(enum.Enum):
-    """What became of an input. If the records of one input have different fates, the last one in this list counts."""
+    """What became of an input. If the records of one input have different fates, the fate defined last here applies."""
 
     DELIVERED = "delivered"
     NO_OUTPUT = "no-output"
-    """The input has no output, and the run without faults does not show that it should have one."""
+    """The input has no output, and the baseline does not show that the input should have one."""
     DEAD_LETTER = "dead-letter"
     NOT_COMMITTED = "not-committed"
     NOT_ACCEPTED = "not-accepted"
-    """The input is a call that has failed, and has none of its outputs."""
+    """The input is an incoming call that the service did not accept, and no output has a record of that call."""
     EXPIRED = "expired"
     NOT_TRACEABLE = "not-traceable"
     LOST = "lost"
@@ -46,7 +46,7 @@ class Fates(NamedTuple):
         return [record for record, fate in self.inputs.items() if fate in fates]
 
     def select_missing(self, fate: Fate) -> list[MissingRecord]:
-        """Return the missing records with this fate."""
+        """Return the missing records that give their inputs this fate."""
         return [record for record in self.missing if record.fate is fate]
 
     def select_covered(self, *rules: Rule | None) -> list[MissingRecord]:
@@ -69,7 +69,7 @@ class Fates(NamedTuple):
 
 
 def assign_fates(evidence: Evidence, missing: Sequence[MissingRecord]) -> Fates:
-    """Return the fates in a run. Each of the ``missing`` records already has its rule, if any covers it."""
+    """Return the fate of each input of a run. The rules must already have been applied to the ``missing`` records."""
     run = evidence.run
     fates = {record: Fate.DELIVERED if record in run.traces.routes else Fate.NOT_TRACEABLE for record in run.inputs}
     without_output = run.traces.list_without_output(run.baseline.routes)
@@ -91,7 +91,12 @@ def _explain_absent_output(record: Input, evidence: Evidence) -> Fate:
 
 
 def _find_fate_of_origins(record: MissingRecord) -> Fate:
-    """Return the fate of a missing record's inputs. A report calls an uncertain one of them probably lost."""
+    """Return the fate that a missing record gives to the inputs that it may result from.
+
+    If the record has one certain input, that input gets the record's fate. Otherwise the inputs are not traceable, with
+    one exception: a lost record that has ids, or only one likely input, marks its inputs as lost. A report calls an
+    uncertain input "probably lost".
+    """
     assert record.fate is not None
     is_probably_lost = record.fate is Fate.LOST and (bool(record.ids) or len(record.origins) == 1)
     return record.fate if record.origin is not None or is_probably_lost else Fate.NOT_TRACEABLE
@@ -106,9 +111,10 @@ def _sort_by_input(missing: Sequence[MissingRecord], inputs: Sequence[Input]) ->
 
 
 def _select_rejected_inputs(without_output: Sequence[Input], account: Account) -> Iterator[Input]:
-    """Yield the inputs without an output whose values are in a topic that is not judged.
+    """Yield the inputs that have no output, but whose values the application has written to a topic that is not judged.
 
-    A topic with more records than there are such inputs is rather an audit log, and so does not count.
+    Such a topic is taken for a dead letter topic. A topic that has more records than there are inputs without an output
+    is more likely an audit log, and so does not count.
     """
     for topic in account.ledger.other_topics:
         entries = account.list_entries(topic)

@@ -27,37 +27,54 @@ if TYPE_CHECKING:
 
 
 class Findings(NamedTuple):
-    """What is amiss with the records of a run. A text begins with its topic, unless that is the only output."""
+    """Everything that is amiss with the records of a run.
+
+    The text of a record begins with the record's topic, unless that topic is the only output.
+    """
 
     difference: OutputDifference
-    """Its lost records are those with the fate lost, whether or not a rule covers them."""
+    """The lost, duplicated and unexpected records.
+
+    A record is listed as lost if it has the fate lost, even if a rule covers the record so that the case is not wrong.
+    """
     unstored: Counter[str]
-    """The lost records that were acknowledged."""
+    """The records that a broker has acknowledged, but that are not in the log."""
     fates: Fates
     has_avoidable_duplicates: bool = False
-    """False if restarts explain the duplicates of an application without input, which cannot know what it has sent."""
+    """Whether the run has duplicates that the application could have avoided.
+
+    An application that reads no input cannot know what it has sent before a restart. So it may send each record once in
+    each attempt.
+    """
     order_changes: tuple[str, ...] = ()
     grown_topics: tuple[str, ...] = ()
     """The topics in which dead letters were looked for."""
     incomplete_topics: tuple[str, ...] = ()
-    """The topics that are not judged, and that lack records for no known reason."""
+    """The topics that are not judged, and that lack some of the baseline's records for no known reason."""
     has_unusual_delivery: bool = False
-    """Whether an unexpected record results from an input that is committed, but has no output, without faults."""
+    """Whether the run has unexpected records, and has delivered an input that the baseline commits without output."""
     has_rejected_last_calls: bool = False
     changes: tuple[Change, ...] = ()
-    """The unexpected records that have a usual counterpart."""
+    """The unexpected records that correspond to a record of the baseline, each paired with that record."""
     has_wrong_content: bool = False
-    """Whether any unexpected record differs in more than a time, a serial number or a line without an id."""
+    """Whether any unexpected record has wrong content.
+
+    A different time or serial number does not count, and neither does a record without an id in an output that has a
+    certain link.
+    """
     allowed_changes: tuple[str, ...] = ()
-    """Examples of the records that other offsets or a bad record have changed."""
+    """Examples of the records that have rightly changed, because the input had other offsets or a bad record."""
     has_unchecked_changes: bool = False
-    """Whether those changes may hide a loss."""
+    """Whether any of the allowed changes may hide a loss."""
     uncompared: tuple[str, ...] = ()
-    """The regrouped records of which only the ids were checked."""
+    """The records that group the inputs differently than the baseline, so that only their ids were checked."""
     unchecked_requests: tuple[str, ...] = ()
-    """The requests to the user's own API whose new texts were not checked."""
+    """The requests to the user's own API that differ from the baseline, and whose content was not checked."""
     interruption: RiskCode | None = None
-    """The risk of a stop or a skip. Either leaves the whole output incomplete, and so explains any other difference."""
+    """The risk to report if the service stopped at a bad record or an expired offset, or skipped to the latest offset.
+
+    A stop or a skip leaves the whole output incomplete, and so explains any other difference from the baseline.
+    """
 
     @property
     def has_uncovered_record(self) -> bool:
@@ -66,12 +83,15 @@ class Findings(NamedTuple):
 
     @property
     def has_loss(self) -> bool:
-        """Whether such a record is more than a summary, and so means that an input is lost."""
+        """Whether an input is lost: an acknowledged record is not stored, or no rule covers a missing record.
+
+        A missing summary, such as a total, does not count, since it belongs to no single input.
+        """
         return bool(self.unstored) or not all(record.is_summary for record in self.fates.select_covered(None))
 
     @property
     def has_replaced_record(self) -> bool:
-        """Whether an unexpected record stands in place of a usual one."""
+        """Whether an unexpected record has replaced a record of the baseline."""
         return any(change.is_replacement for change in self.changes)
 
     @property
@@ -85,7 +105,10 @@ class Findings(NamedTuple):
 
 
 def check_acknowledgements(account: Account, baseline: Baseline) -> Findings:
-    """Return the findings of a run without faults, whose output is the reference."""
+    """Return the findings of a run without faults, by checking only that each acknowledged record is stored.
+
+    The output of such a run is itself the reference, so there is nothing to compare it with.
+    """
     unstored = _find_unstored(account)
     fates = assign_fates(Evidence(ComparedRun(account, baseline), comparisons={}), missing=[])
     return Findings(OutputDifference(lost=unstored, duplicated=Counter(), unexpected=Counter()), unstored, fates)
@@ -94,7 +117,10 @@ def check_acknowledgements(account: Account, baseline: Baseline) -> Findings:
 def compare_with_baseline(
     account: Account, baseline: Baseline, case: Case = (), *, has_wrong_control: bool = False
 ) -> Findings:
-    """Return all findings of a run. Without its ``case``, the rules about a rejected write cover no record."""
+    """Compare a run with the baseline, and return all findings.
+
+    If ``case`` is omitted, the rules about a rejected write cover no record.
+    """
     ledger = account.ledger
     run = ComparedRun(account, baseline)
     comparisons = {source: run.compare(source) for source in baseline.outputs.sources}
@@ -135,7 +161,7 @@ def _find_unstored(account: Account) -> Counter[str]:
 
 
 def _count_lost(records: Sequence[MissingRecord], ledger: Ledger) -> Counter[str]:
-    # A total that no rule covers counts as unexpected.
+    # A missing total that no rule covers is reported as unexpected, not as lost.
     counts = count_missing(record for record in records if record.rule is not None or not record.is_summary)
     return Counter(ledger.outputs.label(source, text) for source, text in counts.elements())
 
@@ -145,7 +171,7 @@ def _find_interruption(evidence: Evidence, fates: Fates, *, has_unexpected: bool
         return None if only_retries_bad_records(evidence.ledger, fates) else evidence.stop_risk
     if fates.select_covered(rules.QUIET_AT_BAD_RECORD):
         return RiskCode.BAD_RECORD
-    # A skip may also show only as a change, such as another last value.
+    # A skip may leave no record missing, and show only as a changed record, such as another last value.
     has_skipped = bool(fates.select_covered(rules.SKIP_TO_LATEST)) or (bool(evidence.skips.inputs) and has_unexpected)
     return RiskCode.LATEST if has_skipped else None
 
@@ -156,12 +182,12 @@ def _has_unusual_delivery(fates: Fates, baseline: Baseline) -> bool:
 
 
 def _find_duplicates(evidence: Evidence) -> tuple[Counter[str], bool]:
-    """Return the duplicates, and whether the application could have avoided any."""
+    """Return the duplicated records, and whether the application could have avoided any of them."""
     ledger, baseline = evidence.ledger, evidence.baseline
     run, comparisons = evidence.run, evidence.comparisons
     if ledger.before_rerun is not None and not baseline.settings.service:
-        # What a command repeats in the further run is no duplicate, since the command did not ask for that run.
-        # A service is restarted in production too.
+        # What a command repeats in the rerun is no duplicate, since the runner started that rerun unasked. The rerun of
+        # a service does count, since a service is restarted in production too.
         run = ComparedRun(Account(ledger.before_rerun), baseline)
         comparisons = {source: run.compare(source) for source in comparisons}
     duplicated = _merge({source: comparison.duplicated for source, comparison in comparisons.items()}, ledger)

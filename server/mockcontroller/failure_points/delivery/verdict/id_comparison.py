@@ -1,16 +1,17 @@
-"""Compares the records of an output by the ids of their inputs, so that their grouping does not matter.
+"""Compares the records of an output by the ids of their inputs, so that their grouping into batches does not matter.
 
-Each mention of an id in the run without faults is a *need*, which this run must meet. An input can have several
-distinct needs, such as a debit and a credit. A repeated debit must not make up for a lost credit, so a mention that the
-run without faults has too meets only its own need.
+A *mention* is one occurrence of an id in an output record, and its *context* is the text around the id. Each mention in
+the baseline is a *need*, which the judged run must *meet* with a mention of its own. A need is *open* until it is met.
+An input can have several distinct needs, such as a debit and a credit. A repeated debit must not make up for a lost
+credit, so a mention that the baseline has too meets only the identical need.
 
-Regrouping can change the text around an id, so a mention with a new context may meet an open need of its id. If only
-the envelope of a batch is new, the mention meets only a need with the same element. All repetitions of a mention stand
-for the same need, for the reason above. If the run without faults has a record with exactly the same ids, no regrouping
-explains the new text, and the record is unexpected.
+Grouping the inputs differently can change the text around an id, so a mention with a new context may meet any open need
+of its id. If only the text around the elements of a batch is new, the mention meets only a need with the same element.
+All repetitions of a mention stand for the same need, again so that a repetition cannot hide a loss. If the baseline has
+a record with exactly the same ids, no regrouping explains the new text, and the record is unexpected.
 
-The id may be outside the compared text, as in a header. A record without an id then counts as the usual record with the
-same text, since the user has chosen to compare nothing else.
+The id may be outside the compared text, as in a header. A record without an id then counts as the baseline's record
+with the same text, since the user has chosen to compare nothing else.
 """
 
 from __future__ import annotations
@@ -32,20 +33,27 @@ if TYPE_CHECKING:
 
 
 class IdTerms(NamedTuple):
-    """What a comparison by ids must know beside the two outputs."""
+    """The settings for comparing an output with the baseline by the ids of the inputs."""
 
     ignores_texts: bool = False
-    """Whether only the number of mentions of each id counts."""
+    """Whether only the number of occurrences of each id is compared, and not the text around the id."""
     original_ids: Mapping[str, str] | None = None
-    """For the id of each generated input, the id of its original."""
+    """A mapping from the id of each generated copy to the id of the input that was copied."""
     optional_ids: Collection[str] = ()
-    """The ids that may reach the output although they do not without faults."""
+    """The ids that are allowed in the output although the baseline's output lacks them."""
     allows_any_words: bool = False
-    """Whether a regrouped record may have words that no run without faults has."""
+    """Whether a regrouped record counts as delivered even if it has words that the baseline lacks.
+
+    Otherwise such a record is suspected to be an error message.
+    """
 
 
 class _Use(enum.Enum):
-    """What a mention with a new context has turned out to be."""
+    """The effect of an occurrence of an id whose surrounding text the baseline lacks.
+
+    The occurrence either meets a need (an occurrence that the baseline has), repeats a need that is already met, or
+    matches no need and is surplus.
+    """
 
     MEETS_NEED = enum.auto()
     REPEATS = enum.auto()
@@ -55,7 +63,7 @@ class _Use(enum.Enum):
 def compare_ids(
     source: str, actual: Sequence[Entry], expected: Sequence[Entry], index: InputIndex, terms: IdTerms
 ) -> Comparison:
-    """Compare the records of an output that have an id. `select_without_id` returns the other records."""
+    """Compare the records of an output that contain an input's id. `select_without_id` returns the other records."""
     ignored = set(select_without_id(actual, expected, index))
     entries = [entry for entry in actual if entry not in ignored]
     if terms.ignores_texts:
@@ -64,7 +72,11 @@ def compare_ids(
 
 
 def select_without_id(entries: Sequence[Entry], expected: Sequence[Entry], index: InputIndex) -> list[Entry]:
-    """Return the records that have no id, unless only expected records with an id have the same text."""
+    """Return the records that contain no id, and so must be compared by their texts.
+
+    A record is left out if its text occurs in ``expected`` only in records with an id. `compare_ids` counts such a
+    record as one of those.
+    """
     texts = {entry.text for entry in expected if index.list_mentions(entry)}
     texts.difference_update(entry.text for entry in expected if not index.list_mentions(entry))
     return [entry for entry in entries if not index.list_mentions(entry) and entry.text not in texts]
@@ -75,7 +87,10 @@ def _copy_need(need: Mention, copy_id: str) -> Mention:
 
 
 class _IdComparison:
-    """The needs of one output. Each object serves for one comparison."""
+    """Matches the ids in one output against the *needs*: the occurrences of ids that the output has in the baseline.
+
+    The comparison changes the object's state, so `compare` can be invoked only once.
+    """
 
     def __init__(self, source: str, index: InputIndex, expected: Sequence[Entry], terms: IdTerms) -> None:
         self._source = source
@@ -92,24 +107,28 @@ class _IdComparison:
         """The text and the needs of each expected record."""
         self._open: Counter[Mention] = Counter()
         self._stand_ins: dict[Mention, Mention] = {}
-        """For each mention with a new context, the need that it stands for."""
+        """For each mention whose context the baseline lacks, the baseline's mention (need) that it counts as."""
         self._stood_for: set[Mention] = set()
         self._substitutes: dict[Mention, str] = {}
-        """For each need that may not really be met, the text of the record that seems to meet it."""
+        """For each need that is met only doubtfully, as by a possible error message, the text of that record."""
         self._guessed_texts: dict[str, str] = {}
-        """For each id with several needs that no element tells apart, the first regrouped record that has met one."""
+        """For each id whose several needs cannot be told apart, the text of the first regrouped record that met one."""
         self._duplicated: Counter[str] = Counter()
         self._unexpected: Counter[str] = Counter()
         self._changes: list[Change] = []
         self._uncompared: list[str] = []
         self._needs_value = all(entry.value for entry in expected)
-        """Whether each usual record has a value. A tombstone then is no other form of one, since it deletes its key."""
+        """Whether each record of the baseline has a value.
+
+        If so, a tombstone cannot count as another form of such a record, since a tombstone deletes its key.
+        """
         self._expect(expected)
 
     def compare(self, actual: Sequence[Entry]) -> Comparison:
         """Return how these records differ from the expected ones."""
         entries = [entry for entry in actual if self._index.list_mentions(entry)]
-        # The usual mentions meet their own needs first, so that a new mention takes only a need that remains open.
+        # The mentions that the baseline has too meet their own needs first, so that a new mention takes only a need
+        # that remains open.
         remainders = [(entry, *self._meet_usual_needs(entry)) for entry in entries]
         for entry in filterfalse(self._index.list_mentions, actual):
             self._add_record_without_id(entry)
@@ -158,14 +177,18 @@ class _IdComparison:
         return [Mention(mention.id) for mention in mentions] if self._terms.ignores_texts else mentions
 
     def _meet(self, need: Mention) -> bool:
-        """Meet a need, and return whether it was open."""
+        """Mark one occurrence of a need as met, and return whether any occurrence was still unmet."""
         is_open = self._open[need] > 0
         self._open[need] -= is_open
         return is_open
 
     def _meet_usual_needs(self, entry: Entry) -> tuple[list[Mention], bool]:
-        """Return the mentions of a record that are new, and whether any other one is a repetition."""
-        # The items of a batch may vary outside the compared text, as a time does beside --compare-pattern.
+        """Meet the needs for which a record has exactly the same mention as the baseline.
+
+        Return the record's other mentions, which are new, and whether the record repeats a need that was already met.
+        """
+        # The items of a batch may vary outside the compared text, such as a timestamp that --compare-pattern leaves
+        # out. So a record with the baseline's ids and text gets the baseline's mentions.
         mentions = self._usual_mentions.get((self._list_ids(entry), entry.text)) or self._list_mentions(entry)
         were_open = [self._meet(mention) for mention in mentions if mention in self._usual_by_need]
         new_mentions = [mention for mention in mentions if mention not in self._usual_by_need]
@@ -179,7 +202,7 @@ class _IdComparison:
             self._duplicated[entry.text] += 1
 
     def _stand_in(self, mention: Mention, entry: Entry, *, is_change: bool) -> _Use:
-        """Let a mention with a new context meet an open need of its id, if there is one."""
+        """Count a mention whose context the baseline lacks as an unmet need of the same id, and return the effect."""
         if mention not in self._stand_ins:
             needs = [need for need in self._list_matching_needs(mention) if self._open[need]]
             if not needs or (self._needs_value and not entry.value):
@@ -189,12 +212,12 @@ class _IdComparison:
         return _Use.MEETS_NEED if self._meet(self._stand_ins[mention]) else _Use.REPEATS
 
     def _list_matching_needs(self, mention: Mention) -> list[Mention]:
-        """Return the needs of an id that have the same element as a mention, or else all needs of that id."""
+        """Return the needs that have the same id and batch element as a mention, or else all needs with that id."""
         needs = self._needs_by_id.get(mention.id, [])
         return [need for need in needs if need.element == mention.element] or needs
 
     def _choose_similar(self, needs: Sequence[Mention], entry: Entry) -> Mention:
-        """Return the need whose record differs from a changed record only in numbers, or else the first need."""
+        """Return the need whose baseline record differs from ``entry`` only in numbers, or else the first need."""
         return max(needs, key=lambda need: self._mask(self._usual_by_need[need].text) == self._mask(entry.text))
 
     def _add_new_record(self, entry: Entry, mentions: Sequence[Mention], *, is_repeated: bool) -> None:
@@ -211,7 +234,7 @@ class _IdComparison:
             self._unexpected[entry.text] += 1
         elif is_repeated or surplus_ids or any(use is _Use.REPEATS for _, use in uses):
             self._duplicated[entry.text] += 1
-        # No run has shown the text of a generated input's record, so a report need not say so for each.
+        # The baseline never has the record of a generated input, so the report need not list each one as uncompared.
         met_needs = [need for need in met_needs if need.id not in self._original_ids]
         if met_needs or surplus_ids.difference(self._original_ids):
             self._uncompared.append(entry.text)
@@ -222,7 +245,11 @@ class _IdComparison:
                 self._substitutes[self._stand_ins[mention]] = entry.text
 
     def _may_repeat(self, mention: Mention, entry: Entry) -> bool:
-        """Return whether a regrouped mention may only repeat what another record has delivered for the same id."""
+        """Return whether a mention in a regrouped record may only repeat what another record has delivered for that id.
+
+        The doubt arises if the id has several needs, such as a debit and a credit, and the mention does not show which
+        of them it meets.
+        """
         needs = self._list_matching_needs(mention)
         if len(needs) < 2:
             return False
@@ -240,10 +267,10 @@ class _IdComparison:
                 yield MissingRecord(self._source, text, number, ids, origins, substitute=substitutes[min(ids)])
 
     def _group_ids(self, ids: frozenset[str]) -> list[frozenset[str]]:
-        """Return each missing id of a batch by itself, and those of any other record together.
+        """Group the missing ids of one record: each id by itself if the record is a batch, and otherwise all together.
 
-        Each input of a batch needs its own dead letter. A join is written for the last of its inputs alone, so the
-        dead letter of that input can restore the record.
+        Each group becomes one `MissingRecord`. Each input of a batch needs its own dead letter. The result of a join is
+        written when the last of its inputs arrives, so the dead letter of that one input can restore the record.
         """
         if len(ids) > 1 and not self._is_batch(ids):
             return [ids]

@@ -26,26 +26,34 @@ if TYPE_CHECKING:
 
 
 class Verdict(NamedTuple):
-    """The judgement of one run. ``account`` is that of the ledger which has decided the outcome."""
+    """The judgement of one run.
+
+    ``account`` belongs to the ledger that has decided the outcome, which may be the ledger from before a rerun.
+    """
 
     outcome: Outcome
     is_wrong: bool
     account: Account
     findings: Findings
     excused_outcome: Outcome | None = None
-    """An outcome that is only a risk, since it follows a failed write that results from no input."""
+    """An outcome that is reported only as a risk, since it follows a failed write that results from no input."""
     may_be_aggregation: bool = False
-    """Whether the run is wrong, although the last values of all keys are right."""
+    """Whether the run is wrong although the last value of each key is right, so ``--compare last`` may be needed."""
     has_failed_rerun: bool = False
-    """Whether a further run was to show if records are lost, and has failed too."""
+    """Whether the application failed again in the rerun, which was meant to show whether records are lost."""
     risk: RiskCode | None = None
-    """The risk of the stop or the skip that accounts for the outcome."""
+    """The risk that explains the outcome, if the service has stopped or has skipped input.
+
+    A service may stop at a bad record or at an expired offset, or skip to the latest offset.
+    """
 
 
 def judge_run(case: Case, ledger: Ledger, baseline: Baseline, *, has_wrong_control: bool = False) -> Verdict:
-    """Judge a run. A run without faults has an empty ``case``, and is judged by its own acknowledgements alone.
+    """Return the verdict of a run.
 
-    With ``has_wrong_control``, the same parts of the input change the output without any fault.
+    A run without faults has an empty ``case``, and is only checked for acknowledged records that are not stored.
+    ``has_wrong_control`` means that the *control* has differed from the baseline too. The control is a run that gets
+    the input in the same parts, without any fault.
     """
     account = Account(ledger)
     if case:
@@ -72,7 +80,8 @@ def _decide(
     before_rerun = ledger.before_rerun
     has_found_damage = has_failed_write or (findings.has_replaced_record and ledger.result.exit == 0)
     if before_rerun is not None and before_rerun.result.exit and not has_found_damage:
-        # The further run only had to show whether the failure hides such damage.
+        # The application had already failed before the rerun. The rerun only had to show whether that failure hides a
+        # lost or changed record. It does not, so judge the run as it was before the rerun.
         return judge_run(case, before_rerun, baseline)._replace(has_failed_rerun=ledger.result.exit != 0)
 
     outcome = _classify(ledger, findings)
@@ -120,18 +129,20 @@ def _is_wrong(outcome: Outcome, case: Case, ledger: Ledger, findings: Findings, 
 
 
 def has_endless_fault(case: Case, ledger: Ledger) -> bool:
-    """Return whether no restart can overcome a fault of the case, so that the application is right to fail.
+    """Return whether the case has a fault that no restart can overcome, so that the application is right to fail.
 
-    Such a fault may keep the application from the request of the case's other fault.
+    In a case with two faults, not both need to have triggered. The endless fault may keep the application from ever
+    sending the request of the other fault.
     """
     may_have_triggered = ledger.all_triggered or len(case) > 1
     return may_have_triggered and any(injection.never_ends for injection in case)
 
 
 def _may_be_aggregation(verdict: Verdict, baseline: Baseline) -> bool:
-    """Return whether to suggest ``--compare last``, which would hide the duplicates and most losses of a relay.
+    """Return whether the application may be an aggregation, so that the report should suggest ``--compare last``.
 
-    A relay writes a record for each input, and a fault only repeats or removes some of those records.
+    That option would hide the duplicates and most losses of a relay, so it is not suggested for an application that
+    resembles one. A relay writes a record for each input, and a fault only repeats or removes some of those records.
     """
     has_record_per_input = baseline.record_count >= len(baseline.first.ledger.fetched_inputs)
     resembles_relay = has_record_per_input and not verdict.findings.difference.unexpected

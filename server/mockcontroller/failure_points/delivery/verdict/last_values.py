@@ -19,7 +19,7 @@ def list_last_values(entries: Sequence[Entry]) -> list[Entry]:
 
 
 def find_obstacle(entries: Sequence[Entry]) -> str | None:
-    """Return why these records have no last value for each key, if they have none."""
+    """Return the reason why the last value of each key is undefined for these records, or ``None`` if it is defined."""
     partitions: dict[bytes, int] = {}
     for entry in entries:
         if entry.key is None:
@@ -30,7 +30,7 @@ def find_obstacle(entries: Sequence[Entry]) -> str | None:
 
 
 def have_equal_last_values(first: Sequence[Entry], second: Sequence[Entry]) -> bool:
-    """Whether two outputs have last values, and the same ones."""
+    """Return whether the last value of each key is defined in both outputs, and is the same in both."""
     if not first or find_obstacle(first) or find_obstacle(second):
         return False
     return not any(compare_last_values(first, second))
@@ -39,7 +39,11 @@ def have_equal_last_values(first: Sequence[Entry], second: Sequence[Entry]) -> b
 def compare_last_values(
     actual: Sequence[Entry], expected: Sequence[Entry], *, has_refetched: bool = False
 ) -> OutputDifference:
-    """Return the keys that differ. Numbers are taken for counts, which input that is processed twice raises."""
+    """Return how the last value of each key differs from the expected one.
+
+    A numeric value is taken for a count. So a lower number means lost records. A higher number means duplicates if the
+    application has fetched some input twice (``has_refetched``). Any other changed value is unexpected.
+    """
     difference = OutputDifference(lost=Counter(), duplicated=Counter(), unexpected=Counter())
     expected_by_key = {entry.key: entry for entry in list_last_values(expected)}
     last_values = list_last_values(actual)

@@ -16,7 +16,10 @@ from mockcontroller.failure_points.delivery.model.output import quote_text, shor
 
 
 def check_order_is_comparable(*topics: tuple[Sequence[Entry], Sequence[Entry]]) -> None:
-    """Raise `BaselineFailedError` unless the runs without faults define an order. Each topic has both their outputs."""
+    """Raise `BaselineFailedError` unless the two runs without faults define an order that can be checked.
+
+    Each argument is a pair: the records of one topic in the first run, and those in the second run.
+    """
     for first, second in topics:
         _check_same_order(first, second)
     if all(len(sequence) == 1 for first, _ in topics for (sequence,) in _list_sequences(first).values()):
@@ -49,12 +52,15 @@ def describe_order_changes(actual: Sequence[Entry], expected: Sequence[Entry]) -
 
 
 def split_by_id(entries: Sequence[Entry], index: InputIndex) -> list[Entry]:
-    """Return a record for each id in these records, so that the order can be compared after a regrouping."""
+    """Return a record for each id in these records, so that the order can be compared even if the batches differ."""
     return [entry._replace(text=quote_text(mention.id)) for entry in entries for mention in index.list_mentions(entry)]
 
 
 def _find_change(sequences: list[list[str]], expected: list[str]) -> str | None:
-    """Describe the first record that a consumer can get too early. It may read a key's partitions in any order."""
+    """Describe the first record of one key that a consumer can get too early, or return ``None`` if the order is kept.
+
+    ``sequences`` has the key's records in each partition. A consumer may read those partitions in any order.
+    """
     common = {text for sequence in sequences for text in sequence}.intersection(expected)
     expected = [text for text in expected if text in common]
     for sequence in sequences:
@@ -67,7 +73,7 @@ def _find_change(sequences: list[list[str]], expected: list[str]) -> str | None:
 
 
 def _list_sequences(entries: Iterable[Entry]) -> dict[bytes, list[list[str]]]:
-    """Return, by key, the first occurrences of its records in each partition that has any."""
+    """Return, for each key, a list of record texts for each partition that has the key. Repetitions are left out."""
     texts_by_place = defaultdict(list)
     for entry in entries:
         if entry.key is not None:

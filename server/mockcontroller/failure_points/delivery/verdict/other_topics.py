@@ -1,7 +1,8 @@
 """Finds the records that are missing from the written topics that are not judged.
 
-Such a topic may hold statistics or state, which a restart changes. So a run must deliver only the *abandoned* records
-there: those that the application has tried to write, before it reported success.
+Such a topic may hold statistics or state, which a restart changes. So the only records that a run must deliver there
+are the *abandoned* ones: records that the application tried to write without success, in a process that then exited
+with 0.
 """
 
 from __future__ import annotations
@@ -20,15 +21,18 @@ if TYPE_CHECKING:
 
 
 class Shortfall(NamedTuple):
-    """What one topic lacks, of the records that both runs without faults have there."""
+    """The records that a topic which is not judged has in both runs without faults, and lacks in this run."""
 
     missing: Sequence[MissingRecord]
     has_unexplained: bool
-    """Whether the topic lacks any record that was not abandoned, or that only this run has sent."""
+    """Whether the topic lacks a record that the application did not abandon, or one that only this run has sent.
+
+    A record is *abandoned* if its write has failed, and the process has still exited with 0.
+    """
 
 
 def find_shortfalls(run: ComparedRun) -> dict[str, Shortfall]:
-    """Return the shortfall of each topic in which a missing record means anything."""
+    """Return the missing records of each written topic that is not judged, but is comparable between runs."""
     shortfalls = {}
     for topic in _list_comparable_topics(run):
         by_ids = _compare_ids(topic, run)
@@ -49,7 +53,7 @@ def _list_comparable_topics(run: ComparedRun) -> list[str]:
 
 
 def _compare_ids(topic: str, run: ComparedRun) -> Shortfall:
-    """Return the shortfall among the records that have an id."""
+    """Return what a topic that is not judged lacks, among the records that contain an input's id."""
     index = run.traces.indexes[topic]
     if not index.has_link:
         return Shortfall([], has_unexplained=False)
@@ -73,7 +77,7 @@ def _compare_ids(topic: str, run: ComparedRun) -> Shortfall:
 
 
 def _compare_texts(topic: str, run: ComparedRun, first_number: int) -> Shortfall:
-    """Return the shortfall among the records that have no id."""
+    """Return what a topic that is not judged lacks, among the records that contain no input's id."""
     index = run.traces.indexes[topic]
 
     def select(entries: Sequence[Entry]) -> list[Entry]:
@@ -88,7 +92,8 @@ def _compare_texts(topic: str, run: ComparedRun, first_number: int) -> Shortfall
     # After an aborted transaction, an application writes other records in place of the abandoned ones.
     unstored = set() if "EndTxn" in run.ledger.apis else abandoned.keys() - count_texts(entries).keys()
     if len(first) == len(second):
-        # Where the content varies between runs, as with a time, the number still shows that records are missing.
+        # If the content varies between runs, as a timestamp does, the number of records still shows that some are
+        # missing.
         missing.update(sorted(unstored - missing.keys())[: missing_count - missing.total()])
     if run.baseline.settings.compares_last:
         abandoned -= count_texts(_list_replaced(topic, run.ledger))
@@ -101,7 +106,10 @@ def _compare_texts(topic: str, run: ComparedRun, first_number: int) -> Shortfall
 
 
 def _list_replaced(topic: str, ledger: Ledger) -> Iterator[Entry]:
-    """Yield the written records whose key has a later acknowledged value, which makes up for them in a table."""
+    """Yield the records sent to a topic whose key later got another, acknowledged value.
+
+    In a table, the later value replaces the earlier one, so the earlier record is not needed.
+    """
     later_keys: set[bytes] = set()
     for write in reversed([write for write in ledger.writes if write.topic == topic]):
         yield from (entry for entry in write.entries if entry.key in later_keys)

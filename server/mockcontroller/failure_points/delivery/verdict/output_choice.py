@@ -13,11 +13,11 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 _STATE_TOPIC = re.compile(r"-(changelog|repartition)$|^(changelog|repartition)__")
-"""The internal topics of Kafka Streams and Quix Streams. Their content depends on the times of flushes and purges."""
+"""Matches the internal topics of Kafka Streams and Quix Streams, whose content depends on when they flush and purge."""
 
 
 class OutputChoice(NamedTuple):
-    """The outputs, and the topics that would be among them if the runs agreed."""
+    """The outputs to judge, and the topics that are left out because the two runs without faults differ there."""
 
     outputs: Outputs
     varying_topics: list[str]
@@ -26,9 +26,10 @@ class OutputChoice(NamedTuple):
 def choose_outputs(
     first: Ledger, second: Ledger, settings: DeliverySettings, agree_on: Callable[[str], bool]
 ) -> OutputChoice:
-    """Choose the written topics that two runs without faults ``agree_on``.
+    """Choose as outputs the written topics that have the same records in both runs without faults.
 
-    A topic between two stages cannot stand in for the final ones. So if no final topic agrees, those are chosen
+    ``agree_on`` tells whether the two runs have the same records in a topic. A topic between two stages of the
+    application cannot replace the final topics. So if the runs agree on no final topic, the final topics are chosen
     anyway, and the check of the baseline tells the user how they differ.
     """
     outputs = first.outputs._replace(is_undecided=False)
@@ -58,13 +59,17 @@ def list_side_topics(ledger: Ledger) -> set[str]:
 
 
 def is_state_topic(topic: str) -> bool:
-    """Return whether a stream processor keeps the topic for itself."""
+    """Return whether a topic is an internal changelog or repartition topic of a stream processor."""
     return _STATE_TOPIC.search(topic) is not None
 
 
 def _is_candidate(topic: str, ledger: Ledger, settings: DeliverySettings) -> bool:
-    """Return whether equal records in a topic are more than chance, so that a fault must not change them."""
+    """Return whether a written topic may be judged as an output.
+
+    Input topics and a stream processor's internal topics may not. Their records can be equal in both runs without
+    faults by chance, and a fault may rightly change them.
+    """
     if topic in ledger.input_topics or is_state_topic(topic):
         return False
-    # Before the aggregation, the last value of a key depends on how the input's partitions interleave.
+    # In a topic that feeds an aggregation, the last value of a key depends on how the input's partitions interleave.
     return not (settings.compares_last and topic in ledger.fetched)

@@ -1,7 +1,7 @@
 """Judges the requests to the user's own API, whose texts depend on what that API has stored.
 
-After a fault, a correct application may send PATCH in place of a second POST. The API may also give a record another id
-than without faults, which the application then puts into the path of its next request.
+After a fault, a correct application may send PATCH in place of a second POST. The API may also assign a record a
+different id than in the baseline, which the application then puts into the path of its next request.
 """
 
 from __future__ import annotations
@@ -22,10 +22,11 @@ if TYPE_CHECKING:
 def allow_for_replays(
     comparison: Comparison, actual: Sequence[Entry], expected: Sequence[Entry], index: InputIndex
 ) -> Comparison:
-    """Return the comparison without the unexpected requests that the state of the API explains.
+    """Return the comparison without the unexpected HTTP requests that the state of the API explains.
 
-    A further request for a delivered input is a duplicate, whatever its text. Only a DELETE is not, since it may undo
-    the delivery. The result lists the new texts that pass as ``unchecked_requests``.
+    A further request for an input that was already delivered counts as a duplicate, whatever its text. A DELETE stays
+    unexpected, since it may undo the delivery. A request that differs only in the ids in its path is accepted. The
+    result lists the texts of both accepted kinds in ``unchecked_requests``.
     """
     renumbered = list(filter(_has_other_api_id, comparison.changes))
     changes = list(filterfalse(_has_other_api_id, comparison.changes))
@@ -58,7 +59,10 @@ def is_deletion(request: Entry) -> bool:
 
 
 def _has_other_api_id(change: Change) -> bool:
-    """Return whether a request differs only in the ids of its path. A changed number in a body may be a wrong total."""
+    """Return whether a request differs from the baseline's request only in the ids in its URL path.
+
+    The body must be equal, since a changed number there may be a wrong total.
+    """
     if not change.is_replacement:
         return False
     keys = [entry.key or b"" for entry in (change.actual, change.usual)]

@@ -1,6 +1,7 @@
-"""Decides when an application runs once more without faults, and whether that run counts.
+"""Decides whether a run needs a *rerun*, and whether the output of that rerun counts.
 
-A record is lost only if a restart would not deliver it, since the runner and not the application has ended the run.
+A rerun starts the application once more, on the same topics and without faults. The runner, and not the application,
+has decided when the run ends. So a missing record is lost only if a restart would not deliver it.
 """
 
 from __future__ import annotations
@@ -22,14 +23,18 @@ if TYPE_CHECKING:
 
 
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether only a further run can show if records are lost: some are missing, or a service has stalled."""
+    """Return whether the application must start once more, without faults, to show whether records are lost.
+
+    Such a rerun is needed if records are missing or changed, or if a service has stalled.
+    """
     findings = compare_with_baseline(Account(ledger), baseline)
     if (findings.interruption and not findings.has_uncovered_record) or only_retries_bad_records(
         ledger, findings.fates
     ):
         return False
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
-        # A stall in a backlog is wrong in any case, and a restart may stall again after as many records.
+        # A stall in a backlog of generated copies is wrong in any case, and a restarted service may stall again after
+        # the same number of records.
         return not ledger.originals
     exit_code = ledger.result.exit
     is_wrong_already = exit_code is None or (exit_code != 0 and not has_endless_fault(case, ledger))
@@ -42,7 +47,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether the last process already ran without faults, and has left no work to a further one."""
+    """Return whether a rerun is needless, since the last process was a restart without faults and left no work."""
     if ledger.second_instance is not None:
         return False
     has_had_time = ledger.stop.has_awaited_retry if ledger.stop is not None else not baseline.settings.service
@@ -53,7 +58,10 @@ def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
 
 
 def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
-    """Return the outputs that lacked records when the application was done, and that a further run wrote in full."""
+    """Return the outputs that lacked records when the application was done, and that the rerun then wrote in full.
+
+    An application that starts over in each process would hide a loss in these outputs.
+    """
     earlier = ledger.before_rerun
     if earlier is None or earlier.result.exit != 0:
         return set()
@@ -68,7 +76,7 @@ def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
 
 
 def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
-    """Return the outputs to which the further run has written as much as a whole run does."""
+    """Return the outputs to which the rerun alone has written as much as a whole run without faults does."""
     before = Account(ledger.before_rerun or ledger)
     after = Account(ledger)
     rewritten = set()
@@ -77,7 +85,8 @@ def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
         usual = _count_results(baseline.first, source, baseline)
         is_repeatable = usual == _count_results(baseline.second, source, baseline)
         record_count = usual.total() if baseline.is_traced(source) else baseline.count_records(source)
-        # A job that sends one page in each run adds as many records, but mostly other ones.
+        # A job that sends the next page in each process adds as many records too. But those are mostly new records, so
+        # the job has not started over.
         is_new_work = is_repeatable and 2 * (added & usual).total() <= record_count
         if added.total() >= record_count and not is_new_work:
             rewritten.add(source)
@@ -85,7 +94,7 @@ def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
 
 
 def _count_results(account: Account, source: str, baseline: Baseline) -> Counter[str]:
-    """Return the ids in an output, and the texts of its records that have no id."""
+    """Count the occurrences of each id in an output, and of the text of each record that has no id."""
     entries = account.list_entries(source)
     index = baseline.traces.indexes[source]
     results = count_texts(entry for entry in entries if not index.list_mentions(entry))
@@ -94,6 +103,9 @@ def _count_results(account: Account, source: str, baseline: Baseline) -> Counter
 
 
 def may_skip_records(ledger: Ledger) -> bool:
-    """Return whether a service that seemed to stall may go on with further input, and then commit past records."""
+    """Return whether the service seemed stalled before the rerun, but had fetched all input and was still polling.
+
+    Further input might make such a service continue, and commit offsets past records that it has not delivered.
+    """
     stop = None if ledger.before_rerun is None else ledger.before_rerun.stop
     return stop is not None and stop.may_go_on

@@ -24,7 +24,7 @@ class Skips:
 
     @cached_property
     def inputs(self) -> set[Input]:
-        """The skipped inputs."""
+        """The inputs that the service has skipped by starting at the latest offset."""
         return {record for record in self._run.work if record.place in self._places}
 
     def select(self, records: Sequence[MissingRecord]) -> list[MissingRecord]:
@@ -37,7 +37,7 @@ class Skips:
         return [record for record in records if (record.origin in skipped if record.origin else bool(self.inputs))]
 
     def _find_skips_between_stages(self, source: str, lost: set[Input]) -> set[Input]:
-        """Return the inputs that have reached a topic between two stages, and were skipped there."""
+        """Return the inputs whose records reached a topic between two stages, and that the next stage skipped there."""
         run = self._run
         usual = run.baseline.first
         topics = {topic for topic in usual.ledger.other_topics if usual.ledger.committed.get(topic)}
@@ -56,6 +56,6 @@ class Skips:
         if delivered & (stored.keys() - fetched.keys()):
             # An input has arrived without passing this topic, so the topic does not feed that output.
             return set()
-        # Records beyond the usual number are copies, whose skip loses nothing.
+        # Records beyond the number in the baseline are duplicates, so skipping them loses nothing.
         needed = stored & count_by_input(self._run.baseline.first.ledger.logs[topic].entries)
         return set(needed - fetched)

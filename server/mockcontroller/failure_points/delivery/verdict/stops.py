@@ -1,6 +1,7 @@
-"""Recognizes a service that has stopped at a bad record or an expired offset.
+"""Recognizes a service that has stopped at a bad record (a tombstone or an undecodable record) or an expired offset.
 
-Such a stop is only a risk. A user may prefer it to skipping records, provided that the stop raises an alert.
+Such a stop is reported only as a risk. A user may prefer a stop to skipping records, provided that the stop raises an
+alert.
 """
 
 from __future__ import annotations
@@ -22,21 +23,24 @@ _ERROR_WORDS = re.compile(r"error|exception|fatal|panic|out.?of.?range", re.IGNO
 
 
 def find_stop_risk(ledger: Ledger, baseline: Baseline) -> RiskCode | None:
-    """Return the risk of a service that has stopped at a bad record, or with an error at an expired offset."""
+    """Return the risk code if a service has stopped at a bad record, or with an error at an expired offset.
+
+    In any other run, the result is ``None``.
+    """
     if not _has_stopped(ledger):
         return None
     if ledger.input_log.bad_keys:
         return RiskCode.BAD_RECORD
     if not ledger.input_log.deleted or not ledger.all_triggered:
         return None
-    # A client also logs a reset that has succeeded.
+    # A client also logs an error when it resets its offset successfully, so a logged error alone is not enough.
     has_reset = len(ledger.fetched_inputs) >= len(baseline.first.ledger.fetched_inputs)
     has_reported = bool(ledger.result.exit) or (not has_reset and find_new_error(ledger, baseline) is not None)
     return RiskCode.EXPIRED_OFFSET if has_reported else None
 
 
 def find_new_error(ledger: Ledger, baseline: Baseline) -> str | None:
-    """Return the first line about an error that the last process has printed, and no run without faults has."""
+    """Return the first error line that the last process has printed and that no run without faults has, or ``None``."""
     return next(filter(_ERROR_WORDS.search, list_new_lines(ledger.result.output, baseline)), None)
 
 
@@ -48,18 +52,22 @@ def _has_stopped(ledger: Ledger) -> bool:
 
 
 def only_retries_bad_records(ledger: Ledger, fates: Fates) -> bool:
-    """Return whether a service that does not come to rest has delivered and committed all other records."""
+    """Return whether a service never becomes idle after a bad record, but has delivered and committed everything else.
+
+    Such a service is probably retrying the bad records endlessly.
+    """
     has_stalled = ledger.stop is not None and ledger.stop.reason is StopReason.STALLED
     has_work_left = fates.lacks_required_record or ledger.input_log.has_uncommitted_bad_record
     return bool(ledger.input_log.bad_keys) and has_stalled and not has_work_left
 
 
 def may_hold_committed_record(record: MissingRecord, ledger: Ledger, baseline: Baseline) -> bool:
-    """Return whether a committed input may still wait somewhere in a service that has stopped at a bad record.
+    """Return whether the input of a missing record, although committed, may still wait inside a stopped service.
 
-    A simple consumer has finished with each input that it has committed, so the output of such an input is lost. But
-    an input can wait behind a committed bad record in an inbox, in a topic between two stages, or for its partner in a
-    join. An output with fewer or more records than inputs may also just have other records after the stop.
+    The service has stopped at a bad record. A simple consumer has finished each input that it has committed, so a
+    missing output of such an input is lost. But an input can also wait in an inbox behind a bad record that is already
+    committed, in a topic between two stages, or for its partner in a join. And if the output does not have one record
+    for each input, the stop may only have changed which records are written.
     """
     read_topics = {topic for topic, positions in baseline.first.ledger.committed.items() if positions}
     has_output_per_input = baseline.record_count == len(baseline.list_work(ledger))
@@ -72,8 +80,8 @@ def may_hold_committed_record(record: MissingRecord, ledger: Ledger, baseline: B
 def has_stopped_without_offsets(records: Sequence[MissingRecord], ledger: Ledger) -> bool:
     """Return whether these missing records of one output may wait behind a bad record, in a service without commits.
 
-    Such a service looks the same when it is done and when it is stuck. Only the output of each partition's last record
-    shows that the service has got past the bad records.
+    A service that commits no offsets looks the same when it is done and when it is stuck. Only the output for the last
+    input of each partition shows that the service has got past the bad records.
     """
     if not ledger.input_log.bad_keys or ledger.stop is None or ledger.stop.reason is not StopReason.QUIET:
         return False
@@ -84,9 +92,9 @@ def has_stopped_without_offsets(records: Sequence[MissingRecord], ledger: Ledger
 
 
 def is_stuck_at_gap(ledger: Ledger) -> bool:
-    """Return whether the commits of a service reach the first gap in a partition's offsets, and never pass a gap.
+    """Return whether a service has committed offsets, but never past the first gap in a partition's offsets.
 
-    Each restart of such a service would repeat all records after that gap.
+    Transaction markers cause those gaps. Each restart of such a service would repeat all records after the gap.
     """
     if not ledger.input_log.has_markers or ledger.stop is None or ledger.stop.reason is not StopReason.UNCOMMITTED:
         return False

@@ -16,10 +16,11 @@ Route = tuple[str, frozenset[str]]
 
 
 class Traces:
-    """The indexes of a run's inputs, and the route of each input that can be traced.
+    """Shows which outputs each input of one run has reached.
 
-    ``indexes`` have only certain links, and a verdict depends on those alone. ``likely_indexes`` and ``routes`` also
-    follow the other links, so that a report can name an input that probably lacks its output.
+    ``indexes`` has an `InputIndex` for each output that uses only certain links, and a verdict depends on those alone.
+    ``likely_indexes`` also uses the uncertain links. So does ``routes``, which has the `Route` of each input that can
+    be traced. The uncertain links let a report name an input that probably lacks its output.
     """
 
     def __init__(
@@ -45,7 +46,10 @@ class Traces:
         return bool(sources)
 
     def list_without_output(self, usual_routes: Collection[Route]) -> list[Input]:
-        """Return the inputs that have no output, or only some of the outputs that other inputs of their topic have."""
+        """Return the inputs that reached no output, or only some of the outputs that they could have reached.
+
+        ``usual_routes`` shows which outputs the inputs of each topic reach in the baseline.
+        """
         return [
             record
             for record, (topic, sources) in self.routes.items()
@@ -61,7 +65,7 @@ class Traces:
             has_record_without_id |= not all(map(index.list_mentions, entries))
 
         inputs_with_id = {record for index in self.likely_indexes.values() for record in index.ids}
-        # The output of a join may repeat only one of its topics.
+        # The output of a join may repeat the ids of only one of its input topics.
         linked_topics = {record.topic for records in found.values() for record in records}
         return {
             record: (record.topic, frozenset(source for source, records in found.items() if record in records))

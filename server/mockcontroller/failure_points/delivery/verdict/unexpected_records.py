@@ -1,4 +1,7 @@
-"""Decides which of an output's new records are unexpected. A correct application has reasons to write some."""
+"""Decides which of the records that an output has in a run, but not in the baseline, count as unexpected.
+
+A correct application has reasons to write some new records, such as dead letters.
+"""
 
 from __future__ import annotations
 
@@ -19,25 +22,30 @@ if TYPE_CHECKING:
 
 
 class NewRecords(NamedTuple):
-    """The judgement of the records that only this run has in one output."""
+    """The judgement of the records that one output has in this run, but not in the baseline."""
 
     unexpected: Counter[str]
     changes: Sequence[Change]
-    """The unexpected records that have a usual counterpart."""
+    """The unexpected records that correspond to a record of the baseline, each paired with that record."""
     allowed: AllowedChanges
     has_wrong_content: bool
-    """False if the unexpected records have no id, or differ only in numbers that are not from their inputs."""
+    """Whether any unexpected record has wrong content.
+
+    In an output with a certain link, a record does not count if it has no id, or if it differs only in numbers that are
+    not copied from its input.
+    """
 
 
 def judge_new_records(source: str, evidence: Evidence, fates: Fates) -> NewRecords:
-    """Return the judgement of one judged output."""
+    """Decide which records of one judged output are unexpected, among those that the baseline lacks."""
     run = evidence.run
     ledger = run.ledger
     comparison = evidence.comparisons[source]
     allowed = find_allowed_changes(source, evidence)
     texts = comparison.unexpected - allowed.texts - _count_dead_letters(source, evidence, fates)
     if ledger.before_rerun is not None and not run.baseline.has_input:
-        # The further run of a job may go on with new work, such as the next page of an outbox.
+        # In the rerun, a job may go on with new work, such as the next page of an outbox. So only the records from
+        # before the rerun count.
         texts &= run.baseline.compare_texts(source, Account(ledger.before_rerun)).unexpected
     if _may_be_early_results(texts, source, run):
         texts = Counter()
@@ -54,7 +62,10 @@ def judge_new_records(source: str, evidence: Evidence, fates: Fates) -> NewRecor
 
 
 def _count_dead_letters(source: str, evidence: Evidence, fates: Fates) -> Counter[str]:
-    """Return the dead letters in an output, if they restore records of another. A whole batch may be among them."""
+    """Count the records of one output that are dead letters for the missing records of another output.
+
+    Dead letters for other records count too, since an application may send a whole failed batch there.
+    """
     run = evidence.run
     diverted_sources = {record.source for record in fates.select_covered(*rules.DEAD_LETTER_RULES)} - {source}
     if source not in evidence.dead_letters.topics or not diverted_sources:
@@ -66,12 +77,17 @@ def _count_dead_letters(source: str, evidence: Evidence, fates: Fates) -> Counte
 
 
 def _may_be_early_results(texts: Counter[str], source: str, run: ComparedRun) -> bool:
-    """Return whether the new texts of an output without a certain link may result from inputs that usually wait."""
+    """Return whether the new texts of an output may result from inputs that wait for a full batch in the baseline.
+
+    A fault may make the application process those inputs earlier. This check applies only to an output without a
+    certain link.
+    """
     baseline = run.baseline
     if not texts or not baseline.waiting_inputs or run.traces.indexes[source].has_link:
         return False
     left = {record.identity for record in baseline.list_uncommitted(run.ledger)}
-    # A crash may follow the write of such a result, so after a restart its input need not be committed.
+    # A crash may come between the write of such a result and its commit. So after a restart, the result's input need
+    # not be committed.
     was_restarted = len(run.ledger.attempts) > 1
     early_count = sum(was_restarted or record.identity not in left for record in baseline.waiting_inputs)
     return len(texts) <= baseline.estimate_outputs(source, early_count)

@@ -23,20 +23,21 @@ from mockcontroller.failure_points.delivery.model.ledger import Entry
 _WORD = re.compile(rb"[0-9A-Za-z]+")
 _SMALL_NUMBER = re.compile(rb"[0-9]{1,3}")
 _BOOKKEEPING_NAME = re.compile("key|offset|partition|attempt|retr|count|code", re.IGNORECASE)
-"""A field or header with such a name describes a record, and does not contain the record's value."""
+"""Matches the name of a field or header that holds metadata about a record, and not the record's value."""
 
 
 class Hit(NamedTuple):
-    """A record that contains a value. The hit is not certain if that value is a small number, which may be chance."""
+    """A record that contains the searched value. A hit on a small number is not certain, since it may be chance."""
 
     entry: Entry
     is_certain: bool
 
 
 class ValueSearch:
-    """The values and header values of some records.
+    """Searches the values and the headers of some records for the value of another record.
 
-    The default input equals its keys. So with ``has_default_input``, a number in a message is taken for the key.
+    In the default input, each value is a number that equals its key. So with ``has_default_input``, a small number
+    inside a longer text, such as an error message, is taken for the key and is no hit.
     """
 
     def __init__(self, entries: Sequence[Entry], *, has_default_input: bool = False) -> None:
@@ -65,11 +66,14 @@ class ValueSearch:
                 yield Hit(content.entry, is_certain=False)
 
     def contains(self, value: bytes | None) -> bool:
-        """Whether any record may have the value."""
+        """Return whether any of the records contains the value, even if the match is uncertain."""
         return any(self.find(value))
 
     def _select_candidates(self, forms: Sequence[bytes]) -> list[_Content]:
-        """Return the records with the rarest word of any form, since comparing each with each takes too long."""
+        """Return the records that may contain one of these forms of a value, because they have that form's rarest word.
+
+        This preselection is needed because searching every record for every value takes too long.
+        """
         indexes: set[int] = set()
         for form in forms:
             lists = [self._indexes_by_word.get(word, []) for word in _WORD.findall(form)]
@@ -89,7 +93,7 @@ class _Content:
         self.nodes = [node for root, text in iter_texts(entry) if root != KEY for node in iter_nodes(text, root)]
 
     def mentions(self, word: bytes) -> bool:
-        """Whether the word occurs other than inside a longer one, as 1 does in 12."""
+        """Return whether the value or a header contains ``word`` as a whole word. So 12 does not contain 1."""
         start = self.text.find(word)
         while start >= 0:
             end = start + len(word)
@@ -99,11 +103,14 @@ class _Content:
         return False
 
     def has_field(self, text: str) -> bool:
-        """Whether a JSON field or a header equals the text, and may hold a record."""
+        """Return whether a JSON field or a header equals the text. Metadata such as ``offset`` is ignored."""
         return any(node == text and not _BOOKKEEPING_NAME.search(str(path[-1])) for path, node in self.nodes)
 
     def has_json(self, content: object) -> bool:
-        """Whether a part has this content. An object may have got further fields, such as the error."""
+        """Return whether the value, a header or any JSON nested in them equals ``content``.
+
+        A JSON object also matches if it has additional fields, such as the error that the application has added.
+        """
         if isinstance(content, dict):
             return any(isinstance(node, dict) and content.items() <= node.items() for _, node in self.nodes)
         return any(node == content for _, node in self.nodes)
