@@ -82,14 +82,18 @@ if TYPE_CHECKING:
 TYPICAL_IDS = (3000, 3001, 3002)
 
 SETTINGS = tuple(SETTING_DEFAULTS)
-"""The runner's options. All others are the mock's."""
+"""The names of the options that configure every-fault itself. All other options configure the mock cluster."""
 
 _PER_CASE_OPTIONS = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
 _COPY_OPTIONS = frozenset({"from_", "from_controller", "schemas", *CLIENT_OPTIONS})
 
 
 def _is_usable(name: str, option: Option) -> bool:
-    """Whether an option fits clusters that exist only in memory, for one case, with that case's faults."""
+    """Whether every-fault accepts this option of the mock.
+
+    Each cluster exists only in memory, serves one case, and has only the faults of that case. Options that conflict
+    with that, such as ``data_dir`` or ``fault``, are not accepted.
+    """
     if name in _PER_CASE_OPTIONS or option.scope is Scope.PROCESS:
         return False
     return option.scope is not Scope.STORAGE or name in _COPY_OPTIONS
@@ -102,28 +106,32 @@ USABLE = {name: option for name, option in OPTIONS.items() if _is_usable(name, o
 def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Unpack[EveryFaultOptions]) -> Report:
     """Call the function once for each fault at each of its requests, and report the failures.
 
-    It gets a `MockCluster`, and fails by raising an error. A trio function gets an `AsyncMockCluster`. An asyncio
-    function gets a `MockCluster`, and an event loop of its own for each run.
+    The function gets a `MockCluster` as its argument, and fails by raising an error. A trio function gets an
+    `AsyncMockCluster`. An asyncio function gets a `MockCluster`, and an event loop of its own for each run.
 
-    ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line; ``jobs=1`` is for a
-    function that can't run in several threads. All other options are the mock's. Without ``nodes`` there are three of
-    that release and behaviour. ``setup`` is a function of the same kind; it runs once, and every run starts with its
-    changes. ``compare_output`` also judges the function's return value. ``fail_fast`` ends after the first
-    wrong case, and runs one call of a function at a time.
+    ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line. Use ``jobs=1`` for a
+    function that can't run in several threads. ``setup`` is a function of the same kind as ``function``. The setup runs
+    once, and every run starts with its changes. ``compare_output`` also judges the function's return value.
+    ``fail_fast`` ends the trial after the first wrong case, and allows only one invocation of a function at a time.
 
-    In place of ``function`` or ``setup``, a list of arguments is a command, with the placeholders of the command line.
-    ``real_brokers`` needs a command, and makes this judge its records. The command line's options for applications
-    then apply, such as ``service``, ``input_topic``, ``output_command`` and ``exactly_once``. ``service`` implies
-    ``real_brokers=2``. The report's ``failing_risks`` are those of ``fail_on``, less those of ``accept_risk``.
+    All other options configure the mock cluster. Without ``nodes``, the cluster has three nodes with the given
+    ``release`` and ``behaviour``.
+
+    ``function`` and ``setup`` may also be a command, given as a list of arguments with the same placeholders as on the
+    command line. ``real_brokers`` needs a command, and checks whether that command loses or duplicates records. The
+    command line's options for applications then apply, such as ``service``, ``input_topic``, ``output_command`` and
+    ``exactly_once``. ``service`` implies ``real_brokers=2``. The report's ``failing_risks`` are the risks that
+    ``fail_on`` names and ``accept_risk`` does not.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
-    fault. With real brokers it raises that too if no case is wrong, but no fault triggered or the cluster failed.
+    fault. With real brokers, `BaselineFailedError` is also raised if no case is wrong, but no fault triggered or the
+    cluster failed.
 
     Raises TimeoutError if the cluster is still changing 10 s after an election was due.
 
-    The library of an async function is detected from the error of a first run in the other library. If the function
-    catches that error, or makes a blocking call to the mock before it, pass ``lambda mock:
-    asyncio.run(function(mock))``.
+    Whether an async function needs trio or asyncio is detected by running it in one library, and switching to the other
+    if the error shows that the library was wrong. If the function catches that error, or makes a blocking call to the
+    mock before the error occurs, pass ``lambda mock: asyncio.run(function(mock))``.
     """
 
     async def run() -> Report:
@@ -135,7 +143,7 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
 async def aevery_fault(
     function: Callable[[Any], object] | Sequence[str], **options: Unpack[EveryFaultOptions]
 ) -> Report:
-    """Like `every_fault`, in the trio run that calls it."""
+    """The async form of `every_fault`, for code that already runs in trio, with the same arguments and report."""
     require_trio("aevery_fault()", "`await asyncio.to_thread(every_fault, ...)`")
     remaining_options: dict[str, Any] = {**options}
     runner_options = {}
@@ -184,14 +192,14 @@ def _build_client(name: str, value: object, build_command: Callable[[list[str]],
 
 
 def add_real_brokers(options: Mapping[str, Any], settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the mock's options with the real brokers that a service needs, unless they set ``real_brokers``."""
+    """Return the mock's options, with a default for ``real_brokers`` if ``service`` is set and they have no value."""
     if settings.get("service") and with_scenario(options).get("real_brokers") is None:
         return {**options, "real_brokers": SERVICE_BROKER_COUNT}
     return dict(options)
 
 
 def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command]) -> dict[str, Any]:
-    """Return the options with a broker listener on any port, if a command needs one and they have none."""
+    """Return the options, with a broker listener on a free port if a command needs one and the options have none."""
     has_placeholder = [command.wants_broker for command in commands]
     relies_on_address = has_fixed_address(with_scenario(options)) and not all(has_placeholder)
     if any(has_placeholder) and not relies_on_address:
@@ -200,7 +208,10 @@ def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command])
 
 
 def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options of each case's cluster, by default of three nodes. Raises `OptionError` for unusable ones."""
+    """Return the options for the cluster of each case, given the options ``said`` that the user has passed.
+
+    The cluster has three nodes by default. Raises `OptionError` for an option that every-fault does not accept.
+    """
     options = {name: value for name, value in with_scenario(said).items() if value is not None and name != "scenario"}
     for name in options:
         if name in OPTIONS and name not in USABLE:

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 AnySettings = AdminSettings | DeliverySettings
 
 SETTING_DEFAULTS = AdminSettings._field_defaults | DeliverySettings._field_defaults
-"""The settings of both modes. All other options are the mock's."""
+"""The default of each setting of every-fault itself, in both modes. All other options configure the mock cluster."""
 
 
 def build_settings(values: Mapping[str, Any], options: Mapping[str, Any]) -> AnySettings:
@@ -69,7 +69,11 @@ def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
 
 
 def build_setup(value: str | Sequence[str], client: ClientUnderTest, settings: AnySettings) -> Command:
-    """Return the command of ``--setup``. It needs no address if it may prepare only files or a database."""
+    """Return the command of ``--setup``.
+
+    The command normally needs a placeholder for the cluster's address. The placeholder is optional if the application
+    has state outside Kafka, since the setup may then prepare only files or a database.
+    """
     may_be_local = (
         isinstance(settings, DeliverySettings) and isinstance(client, Command) and has_own_state(client, settings)
     )
@@ -77,7 +81,10 @@ def build_setup(value: str | Sequence[str], client: ClientUnderTest, settings: A
 
 
 def list_commands(client: ClientUnderTest, setup: ClientUnderTest | None, settings: AnySettings) -> list[Command]:
-    """Return all commands of a trial. Raises `OptionError` if that of a setting is invalid."""
+    """Return the commands of a trial: the client, the setup, ``--input-command`` and ``--output-command``.
+
+    Functions are left out. Raises `OptionError` if one of the last two commands is invalid.
+    """
     others = [build_command(settings, name) for name in COMMAND_SETTINGS if isinstance(settings, DeliverySettings)]
     return [command for command in (client, setup, *others) if isinstance(command, Command)]
 
@@ -95,7 +102,11 @@ async def run_every_fault(
     report: Callable[[Progress], None] = lambda _: None,
     setup: ClientUnderTest | None = None,
 ) -> Report:
-    """The released form of `run_trial`. Its settings may be unchecked, and ``report`` gets only the progress."""
+    """Run a trial like `run_trial`, but with the signature that released versions have published.
+
+    ``settings`` need not be validated yet, since this function validates them. The callback ``report`` receives only
+    the progress, and no results.
+    """
     return await run_trial(subject, options, build_settings(settings._asdict(), options), Monitor(report), setup)
 
 
@@ -106,12 +117,13 @@ async def run_trial(
     monitor: Monitor,
     setup: ClientUnderTest | None,
 ) -> Report:
-    """Run the client with each fault that the result of `build_settings` selects, and return the results.
+    """Run the client with each fault that ``settings`` select, and return the report.
 
-    Each cluster has the mock ``options``, and starts in the state that ``setup`` leaves.
+    ``settings`` must come from `build_settings`. Each cluster is a mock with the given ``options``, and starts in the
+    state that ``setup`` leaves.
 
-    Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults.
-    Raises `TimeoutError` if a cluster does not settle.
+    Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults. Raises
+    `TimeoutError` if a cluster does not settle.
     """
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())

@@ -3,7 +3,7 @@
     def test_it_survives_everything(every_fault):
         every_fault(unregister, register=["9990=4.0"])
 
-Every run of pytest loads this module if the package is installed, so it imports no other package than pytest.
+Every run of pytest loads this module if the package is installed, so the module imports no package other than pytest.
 """
 
 from __future__ import annotations
@@ -18,15 +18,15 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.report.results import Report, Result
 
 EveryFault = Callable[..., Any]
-"""``every_fault`` in a test. In a trio test the call is awaited."""
+"""The type of the fixture ``every_fault``, which is a function. A trio test must await the result of that function."""
 
 
 @pytest.fixture
 def every_fault(request: pytest.FixtureRequest) -> EveryFault:
     """Call a function once for each fault at each of its requests: ``every_fault(function, register=["9990=4.0"])``.
 
-    It has the arguments and the report of `mockcontroller.every_fault`, so it also takes a command. From pytest 9 on,
-    each case is a subtest. Before that, the test fails as a whole.
+    The fixture takes the same arguments and returns the same report as `mockcontroller.every_fault`, so it also accepts
+    a command. From pytest 9 on, each case is a subtest. With an older pytest, the test fails as a whole.
     """
     try:
         subtests = request.getfixturevalue("subtests")
@@ -50,7 +50,7 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         for risk in report.risks:
             if risk.message not in report.warnings:
                 _add_to_summary(str(risk), request.node)
-        # These come last, since a filter may turn the first one into an exception.
+        # The warnings are issued last, since a warning filter may turn the first one into an exception.
         for warning in report.warnings:
             _warn(warning)
         return report
@@ -69,7 +69,10 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
 
 
 def _add_to_summary(text: str, test: pytest.Item) -> None:
-    """List a text among pytest's warnings. Issuing one could fail a test that filters or expects warnings."""
+    """Add a text to pytest's summary of warnings, without issuing a Python warning.
+
+    A real warning could fail a test that turns warnings into errors, or that expects particular warnings.
+    """
     _, line_index, _ = test.location
     message = warnings.WarningMessage(UserWarning(text), UserWarning, str(test.path), (line_index or 0) + 1)
     arguments = {"warning_message": message, "when": "runtest", "nodeid": test.nodeid, "location": None}
@@ -77,7 +80,11 @@ def _add_to_summary(text: str, test: pytest.Item) -> None:
 
 
 def _warn(text: str) -> None:
-    """Issue a warning at the test's line. That of ``stale-read`` never raises, so that suites which pass still do."""
+    """Issue a warning that points at the line of the test.
+
+    A warning about ``stale-read`` is never raised as an exception, even if a filter turns warnings into errors. Test
+    suites that pass with a released version therefore still pass.
+    """
     from mockcontroller.options.faults import STALE_READ
 
     with warnings.catch_warnings():
@@ -103,7 +110,11 @@ def _check_result(result: Result, report: Report) -> None:
 
 
 def _list_rerun_lines(result: Result, report: Report) -> list[str]:
-    """Return the lines that say how to run a case again. A test passes its options as keywords."""
+    """Return the lines that say how to run a case again.
+
+    If the lines give only command-line options, a further line has the same options as keyword arguments, since a test
+    passes its options that way.
+    """
     from mockcontroller.failure_points.report.reruns import describe_rerun, select_case
 
     if report.commands is None:

@@ -21,7 +21,11 @@ _OPTIONS_NOT_RERUN = (*CASE_OPTIONS, "--format", "--junit-xml", "--html")
 def format_rerun_commands(
     report: Report, own_arguments: Sequence[str], command: Sequence[str], program: str = "mock-controller every-fault"
 ) -> dict[str, str]:
-    """Return the command for each case, by its name. ``own_arguments`` are those before the two dashes."""
+    """Return the shell command that runs each case again, by the name of the case.
+
+    ``own_arguments`` are the options of every-fault, which stand before ``--``. ``command`` is the client's command,
+    which stands after ``--``.
+    """
     kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
     commands = {}
     for result in report.results:

@@ -35,7 +35,10 @@ class ClientRunner:
         self._compare_output = compare_output
 
     async def run(self, cluster: AnyCluster, earlier: Sequence[ReceivedRequest] = ()) -> ClientRun:
-        """Run the client, and wait until the cluster is idle. ``earlier`` are its previous requests to this cluster."""
+        """Run the client, and wait until the cluster is idle.
+
+        ``earlier`` are the requests that a previous run of the client has sent to the same cluster.
+        """
         cluster.received.clear()
         cluster.received.with_completions = True
         base = cluster.cluster.raft.image

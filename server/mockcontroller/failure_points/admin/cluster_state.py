@@ -27,7 +27,7 @@ if TYPE_CHECKING:
     from mockcontroller.node.cluster import Cluster
 
 SETTLED_WITHIN_S = 10.0
-"""The longest wait for an idle cluster, beyond the fetch timeout after which a killed leader is replaced."""
+"""The seconds to wait for an idle cluster, in addition to the fetch timeout after which a killed leader is replaced."""
 
 _VOLATILE_FIELD = re.compile("(epoch|offset|timestamp)$|^(incarnationid|id)$", re.IGNORECASE)
 """Fields with a time, an offset, an epoch or a random id."""
@@ -41,7 +41,7 @@ _LEADERSHIP_FIELDS = frozenset(
 _IDENTIFYING_FIELDS = frozenset(
     {"topicId", "partition", "offset", "resourceName", "name", "entity", "key", "mechanism"}
 )
-"""Fields that tell records of one type apart, besides the first. None of them is secret."""
+"""The fields that identify a metadata record, together with the record's first field. None of them is secret."""
 
 
 class Record(NamedTuple):
@@ -60,12 +60,12 @@ class Record(NamedTuple):
 
 
 State = Counter[Record]
-"""The records of a snapshot, the voters among them, in no order."""
+"""The state of a cluster: the records of a metadata snapshot, including the record of the voters, in no order."""
 
 
 def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> State:
     """Return the state without the PartitionRecords of these topics and indexes."""
-    # These are the first two fields of a PartitionRecord.
+    # The partition index and the topic are the first two fields of a PartitionRecord.
     keys = {(("partitionId", str(index)), ("topicId", json.dumps(topic))) for topic, index in partitions}
     return Counter({record: count for record, count in state.items() if record.fields[:2] not in keys})
 
@@ -73,7 +73,7 @@ def omit_partitions(state: State, partitions: Iterable[tuple[str, int]]) -> Stat
 async def wait_until_idle(cluster: Cluster) -> None:
     """Wait until there is a leader, the log is committed and all running nodes are registered.
 
-    It also returns if no node can be elected. Raises `TimeoutError` if the cluster is still changing after the fetch
+    The wait also ends if no node can be elected. Raises `TimeoutError` if the cluster is still changing after the fetch
     timeout plus `SETTLED_WITHIN_S`, since its state would then say nothing about the client.
     """
     await _wait_until(cluster, lambda: _is_settled(cluster), SETTLED_WITHIN_S)
@@ -82,13 +82,14 @@ async def wait_until_idle(cluster: Cluster) -> None:
 async def wait_until_fenced(cluster: Cluster) -> None:
     """Wait until the brokers of killed nodes are fenced, so that their partitions have new leaders.
 
-    It times out like `wait_until_idle`, but later by the broker session timeout.
+    Raises `TimeoutError` like `wait_until_idle`, but waits longer by the broker session timeout.
     """
 
     def are_fenced() -> bool:
         brokers = cluster.state.committed.brokers
         killed = (brokers[node_id] for node_id in cluster.raft.dead if node_id in brokers)
-        # A copied broker may have the id of a killed node, but is never fenced.
+        # A broker that was copied from another cluster's metadata may have the id of a killed node, but is never
+        # fenced.
         return all(broker.fenced for broker in killed if cluster.state.is_own(broker))
 
     session_timeout_s = cluster.plan.nodes[0].values["broker_session_timeout_ms"] / 1000
@@ -107,7 +108,10 @@ async def _wait_until(cluster: Cluster, condition: Callable[[], bool], seconds: 
 
 
 def _is_blocked(cluster: Cluster) -> bool:
-    """Return whether nothing can be committed, so that the committed state is final although work is left."""
+    """Return whether the quorum cannot commit any further record.
+
+    The committed state is then final and can be judged, although the cluster has not finished its changes.
+    """
     raft = cluster.raft
     if raft.leader_id == NO_LEADER:
         return not any(node.controller.state.may_lead for node in cluster.nodes.values())
@@ -143,11 +147,13 @@ def _are_controllers_registered(cluster: Cluster, image: Image) -> bool:
 
 
 def capture_state(cluster: Cluster, base: Image | None = None, requests: Iterable[ReceivedRequest] = ()) -> State:
-    """Return the committed state, without epochs, log offsets, times and random ids.
+    """Return the committed state of the cluster, without epochs, log offsets, times and random ids.
 
-    With ``base`` it is the difference from that image, in which removed records have negative counts. Groups and
-    their offsets are in no image, so they are always included. Partitions that ``base`` lacks have only a replication
-    factor, unless the client's ``requests`` assigned their replicas.
+    If ``base`` is given, the result is the difference from that metadata image, and removed records have negative
+    counts. Groups and their offsets are not part of an image, so they are always included.
+
+    A partition that ``base`` lacks is described by its replication factor instead of its replicas, since the
+    controller's choice can vary. The replicas are kept if one of the client's ``requests`` has assigned them.
     """
     image = cluster.state.committed
     mock_ids = {node.node_id for node in cluster.plan.nodes}
@@ -210,7 +216,10 @@ def _drop_volatile_fields(form: Any, mock_ids: Collection[int]) -> Any:
 
 
 class _FieldLocation(NamedTuple):
-    """A field of a particular record, which the stable fields before it identify."""
+    """Identifies one field of one record across runs.
+
+    The record is identified by its type, and by the preceding fields whose values are the same in each run.
+    """
 
     record_type: str
     preceding_fields: tuple[tuple[str, str], ...]
@@ -237,7 +246,8 @@ class Comparison:
             if (name, value) in second.fields:
                 equal_fields.append((name, value))
             elif equal_fields or is_string:
-                # A leading name may be random too, but a leading number that differs identifies another object.
+                # If the first field differs and is a string, it may be a random name, and is ignored. If it is a
+                # number, the two records describe different objects, so the difference counts.
                 self._ignored_fields.add(_FieldLocation(first.name, tuple(equal_fields), name))
 
     def are_equal(self, one: State, other: State, *, killed: bool = False) -> bool:
@@ -267,7 +277,7 @@ class Comparison:
                 compared_fields.append((name, value))
         return Record(record.name, tuple(compared_fields))
 
-    # Released names.
+    # Released versions have published the following name, so it is kept as an alias.
     same = are_equal
 
 
@@ -277,7 +287,11 @@ def _list_surplus(state: State, other: State) -> list[Record]:
 
 
 def _describe_difference(surplus: Sequence[Record], missing: Sequence[Record]) -> Iterator[str]:
-    """Yield a line per record. A surplus and a missing record that alone share an identity count as one changed one."""
+    """Yield a line for each unexpected (``surplus``) record and for each missing record.
+
+    If exactly one surplus record and one missing record have the same identifying fields, they are reported together as
+    one record that is different.
+    """
     surplus_counts = Counter(map(str, surplus))
     missing_counts = Counter(map(str, missing))
     counterparts = {}

@@ -71,13 +71,18 @@ class Judge:
         return await self._judge_failure(cluster, run, result, killed=killed)
 
     async def _judge_output(self, cluster: AnyCluster, run: ClientRun, result: Result) -> Result:
-        """Accept output that matches the baseline, or shows the cluster as the fault left it."""
+        """Return ``result`` if the client's output is correct, or else a copy with the outcome ``wrong-output``.
+
+        The output is correct if it matches the baseline. It is also correct if it matches a rerun without faults on the
+        same cluster, since the fault may have changed what the client should print, such as the leader.
+        """
         if self.outputs.matches(run.output_lines):
             return result
         if self._can_rerun_as_reference(cluster.cluster):
             await wait_until_fenced(cluster.cluster)
             rerun = await self._client.run(cluster, earlier=run.requests)
-            # A rerun that reached no node, for example because its bootstrap node is dead, is wrong in the same way.
+            # A rerun that reached no node, for example because its bootstrap node is dead, would print the same wrong
+            # output as the judged run. So such a rerun is no reference.
             is_reference = rerun.result.exit == 0 and _got_response(rerun)
             if is_reference:
                 comparison = OutputComparison(*self.outputs.references, rerun.output_lines)
@@ -87,7 +92,10 @@ class Judge:
         return result._replace(outcome=Outcome.WRONG_OUTPUT, wrong=1, difference=difference)
 
     def _can_rerun_as_reference(self, cluster: Cluster) -> bool:
-        """Whether a rerun prints correct output. It does not for a write, or for a read of an offline partition."""
+        """Whether the output of a rerun on this cluster can serve as the reference for the run with the fault.
+
+        A rerun cannot if the client changes the cluster, or if the client reads a partition that is now offline.
+        """
         reads = [request for request in self._baseline_requests if request.api in LEADER_APIS]
         return not self.changes_state and not list_offline_partitions(cluster, reads)
 
@@ -121,7 +129,7 @@ class Judge:
             return Outcome.HUNG
         if run.result.exit == 0:
             return Outcome.SAME if ended_in(self._expected_state) else Outcome.FALSE_SUCCESS
-        # This comes first, because for a client that only reads, the initial state is also the expected one.
+        # The initial state is checked first, because for a client that only reads, it is also the expected state.
         if ended_in(self._initial_state):
             return Outcome.CLEAN_FAILURE
         return Outcome.FALSE_FAILURE if ended_in(self._expected_state) else Outcome.HALF_DONE

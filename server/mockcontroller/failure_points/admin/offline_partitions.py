@@ -1,11 +1,12 @@
 """Finds the partitions that a client uses and that a fault left without a running replica. No retry reaches them.
 
-A failure is ``offline`` if the client asked for the metadata or replicas of such a topic, unless it changed nothing and
-a rerun succeeds. The runner then repeats the case with those partitions on a surviving broker. If the client still
-fails, the case is wrong.
+A failed run is reported as ``offline``, and the client is not blamed, if the client asked for the metadata or the
+replicas of a topic with such a partition. The exception is a client that changed nothing and succeeds in a rerun, since
+that client does not need the partition.
 
-That repetition proves nothing if no node survives, or if the client creates the partitions, moves them or depends on
-their placement. The case then stays ``offline``.
+To check an ``offline`` failure, the runner repeats the case with the affected partitions on a surviving broker. If the
+client still fails, the case is wrong. The repetition proves nothing if no node survives, or if the client creates the
+partitions, moves them or depends on their placement. The case then stays ``offline``.
 """
 
 from __future__ import annotations
@@ -28,9 +29,12 @@ if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
 
 _LISTING_APIS = frozenset({"Metadata", "DescribeTopicPartitions", "DescribeLogDirs", "ElectLeaders"})
-"""Without a topic, a request of these APIs is for all topics."""
+"""The APIs whose requests apply to all topics if they name no topic."""
 _REPLICA_APIS = LEADER_APIS | _LISTING_APIS | {"AlterPartitionReassignments", "AlterReplicaLogDirs"}
-"""With these a client uses replicas, or may be waiting for a leader. Configs and committed offsets need neither."""
+"""The APIs with which a client uses the replicas of a topic, or may be waiting for a partition leader.
+
+The APIs for configs and for committed offsets are not included, since they work without the topic's replicas.
+"""
 
 
 def list_offline_partitions(cluster: Cluster, requests: Iterable[ReceivedRequest]) -> list[tuple[str, int]]:
@@ -63,7 +67,7 @@ def _list_used_topics(cluster: Cluster, requests: Iterable[ReceivedRequest]) -> 
 
 
 async def move_partitions(cluster: Cluster, partitions: Sequence[tuple[str, int]], broker_id: int) -> None:
-    """Make that broker the only replica of each partition. Raises ``ApiError`` for one that does not exist."""
+    """Make ``broker_id`` the only replica of each partition. Raises ``ApiError`` if a partition does not exist."""
     leader = cluster.raft.leader
     assert leader is not None, "a new cluster has a leader"
     for start in range(0, len(partitions), MOVES_PER_BATCH):

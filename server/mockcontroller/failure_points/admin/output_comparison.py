@@ -8,7 +8,8 @@ from collections.abc import Iterable, Sequence
 
 from mockcontroller.failure_points.process.client_output import strip_control_codes
 
-# Kafka's form: 22 characters of base64, of which the last has only two bits. A capital tells it from a long word.
+# Kafka prints a UUID as 22 characters of base64, of which the last encodes only two bits. The pattern requires a
+# capital letter, so that it does not match an ordinary long word.
 _BASE64_UUID = r"(?=[\w-]*[A-Z])[\w-]{21}[AQgw]"
 _HEX_UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
 _UUID = rf"(?<![\w-])(?:{_BASE64_UUID}|{_HEX_UUID})(?![\w-])"
@@ -22,7 +23,11 @@ _Place = tuple[tuple[str, ...], int]
 
 
 def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
-    """Return the lines without the mock's ports, ids, times and padding; sorted, as responses come in any order."""
+    """Return the lines of an output in a form that is the same for each correct run.
+
+    The mock's ports, UUIDs, times and object addresses become asterisks, and padding is removed. The lines are sorted,
+    because responses can arrive in any order.
+    """
     port_patterns = [rf"\b{port}\b" for port in ports]
     varying = "|".join([_UUID, _TIME_OF_DAY, _EPOCH_MILLISECONDS, _OBJECT_ADDRESS, *port_patterns])
     lines = re.sub(varying, "*", strip_control_codes(text)).splitlines()
@@ -46,7 +51,7 @@ class OutputComparison:
         return any(self._mask(lines) == self._mask(reference) for reference in self.references)
 
     def difference(self, lines: Sequence[str]) -> list[str]:
-        """Describe the lines that the first reference lacks, and those that only it has."""
+        """Return a message for each of ``lines`` that the first reference lacks, and for each line that only it has."""
         actual = self._mask(lines)
         expected = self._mask(self.references[0])
         surplus = [f"unexpected output: {line}" for line in actual - expected]
@@ -69,7 +74,7 @@ class OutputComparison:
 
 
 def _collect_numbers(lines: Sequence[str]) -> dict[_Place, Counter[str]]:
-    """Count the numbers at each place."""
+    """Return, for each `_Place` in the lines, how often each number occurs there."""
     numbers: dict[_Place, Counter[str]] = defaultdict(Counter)
     for line in lines:
         texts = tuple(_NUMBER.split(line))

@@ -1,4 +1,7 @@
-"""Finds the partitions whose brokers the controller chose. Its choice depends on which brokers are fenced."""
+"""Finds the partitions whose replicas the controller has chosen, so that a comparison can ignore that choice.
+
+The choice depends on which brokers are fenced, so a fault can change it although the client is correct.
+"""
 
 from __future__ import annotations
 
@@ -16,9 +19,10 @@ _BROKER_FIELDS = frozenset({"replicas", "isr", "leader", "directories", "eligibl
 
 
 class Placement:
-    """Hides the controller's choice of replicas.
+    """Removes the controller's choice of replicas from partition records, so that the states of runs can be compared.
 
-    The controller placed each partition that ``base`` lacks, unless one of the requests named its replicas.
+    ``base`` is the metadata before the client ran, and ``image`` is the metadata afterwards. The controller has chosen
+    the replicas of each partition that ``base`` lacks, unless one of the client's ``requests`` has named them.
     """
 
     def __init__(self, image: Image, base: Image, requests: Iterable[ReceivedRequest]) -> None:

@@ -1,4 +1,4 @@
-"""The options for an admin client that are not the mock's."""
+"""The settings of every-fault itself for a trial of an admin client, as opposed to the options of the mock cluster."""
 
 from typing import NamedTuple
 

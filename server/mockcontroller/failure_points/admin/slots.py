@@ -1,4 +1,4 @@
-"""Limits how many clients of ``every-fault`` run at once. One that only waits for a timeout does not count as busy."""
+"""Limits how many runs of the client are busy at once. A client that only waits for a timeout is not busy."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ _QUIET_S = 0.1
 
 
 class Slot:
-    """One client's permission to use a CPU, taken from the semaphore ``free``. With ``shared``, clients may overlap."""
+    """The permission for one run of the client to use a CPU. The slot was taken from the semaphore ``free``.
+
+    If ``shared`` is true, the slot is released as soon as the client is idle, so that another run can start.
+    """
 
     def __init__(self, free: trio.Semaphore, *, shared: bool) -> None:
         self._free_slots = free
@@ -20,7 +23,10 @@ class Slot:
         self._is_held = True
 
     async def release_when_idle(self, received: Sequence[object]) -> None:
-        """Release the slot once ``received`` stops growing, unless clients must not overlap."""
+        """Release the slot once the client is idle, which is when its list of requests ``received`` stops growing.
+
+        If runs must not overlap, the method returns at once and keeps the slot.
+        """
         previous_count = 0
         while self._allows_overlap and self._is_held:
             await trio.sleep(_QUIET_S)
@@ -30,7 +36,7 @@ class Slot:
             previous_count = len(received)
 
     def release(self) -> None:
-        """Free the slot. Further calls do nothing."""
+        """Free the slot. Releasing it again has no effect."""
         if self._is_held:
             self._is_held = False
             self._free_slots.release()

@@ -1,6 +1,7 @@
-"""The cases of ``stale-read`` in ``every-fault``, and their warnings.
+"""Builds the cases of the fault ``stale-read``, with which brokers show a write only after a delay, and their warnings.
 
-By default they are *advisory*: they only warn, since they would fail clients that pass with a released version.
+By default these cases are *advisory*, which means that a failure is only a warning. Otherwise they would fail clients
+that pass with a released version of every-fault.
 """
 
 from __future__ import annotations
@@ -18,14 +19,21 @@ from mockcontroller.options.faults import STALE_READ
 
 
 def build_advisory_cases(requests: Sequence[BaselineRequest]) -> list[Case]:
-    """Return a case for each write after which the client sends a broker any request. No other can show the lag."""
+    """Return a ``stale-read`` case for each metadata write after which the client sends any request to a broker.
+
+    Other writes get no case, since only a later request to a broker can show that the broker lags.
+    """
     broker_positions = [position for position, request in enumerate(requests) if request.at_broker]
     followed_requests = requests[: max(broker_positions, default=0)]
     return [(injection,) for injection in FaultSpec.parse(STALE_READ).iter_injections(followed_requests)]
 
 
 def check_stale_cases(cases: Iterable[Case], requests: Iterable[BaselineRequest], timeout: float) -> None:
-    """Raise `OptionError` if a case would pass untested, since controllers never lag, or if no client could pass."""
+    """Raise `OptionError` if a ``stale-read`` case would be meaningless.
+
+    A client that sends no request to a broker would pass untested, since controllers never lag. And no client could
+    pass if the lag lasts at least as long as ``timeout``.
+    """
     lags = [injection.words["stale_read"] for case in cases for injection in case if injection.is_stale_read]
     if lags and not any(request.at_broker for request in requests):
         raise OptionError(f"--faults {STALE_READ}: the client sent no request to a broker; use {{bootstrap_server}}")
@@ -50,7 +58,10 @@ def warn_of_omitted_advisories(names: Sequence[str]) -> Iterator[str]:
 
 
 def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineRequest]) -> Iterator[str]:
-    """Yield a sentence if a client may have passed a case only by being slow, as a new JVM is."""
+    """Yield a warning if the client may have passed a ``stale-read`` case only because its reads missed the lag.
+
+    A slow client, such as one that starts a new JVM for each step, reads only after the brokers have caught up.
+    """
     late_reads: dict[str, set[str]] = {}
     for result in results:
         for injection in result.case if result.right and result.is_counted else ():
@@ -68,16 +79,22 @@ def warn_of_late_reads(results: Iterable[Result], requests: Sequence[BaselineReq
 
 
 def _collect_late_reads(injection: Injection, result: Result, requests: Sequence[BaselineRequest]) -> set[str]:
-    """Return the APIs that read only after the lag, although the client did not wait for its write."""
+    """Return the APIs of the client's reads that came only after the lag of a ``stale-read`` had ended.
+
+    Such a read is late by chance, and not because the client has waited for its write to become visible. So the case
+    has not tested the read. ``requests`` are the requests of the baseline.
+    """
     write_time = next((request.time for request in requests if request.point == injection.point), math.inf)
     later_requests = [request for request in requests if request.time > write_time]
     reads = [request for request in later_requests if request.at_broker and not is_forwarded(request.point.api)]
-    # In the baseline, a client need not wait. So a read that is late there is late by itself.
+    # The baseline has no lag for which the client could wait. So a read that comes later than the lag there is late
+    # only because the client is slow.
     late_reads = [read for read in reads if read.time > write_time + injection.words["stale_read"]]
     has_polled = result.stale_count > 0 and len(result.requests) > len(requests)
     if not has_polled and "node" not in injection.words:
         # This run may have been slower than the baseline.
         late_reads += reads[result.stale_count :]
     apis = {read.point.api for read in late_reads}
-    # Each connection begins with ApiVersions, which is also the read of features.
+    # Each connection begins with ApiVersions, so that request usually reads nothing of interest. But it also returns
+    # the features, and so counts as a read after UpdateFeatures.
     return apis if injection.point.api == "UpdateFeatures" else apis - {"ApiVersions"}

@@ -71,7 +71,10 @@ async def run_admin_trial(
 
 
 async def _retry_in_other_library(first_run: Callable[[], Awaitable[T]]) -> T:
-    """Start again if a client's first run shows that it needs the other async library."""
+    """Return the result of ``first_run``, and invoke it again if the client turns out to need the other async library.
+
+    The two libraries are trio and asyncio.
+    """
     try:
         with unwrap_exception_group():
             return await first_run()
@@ -98,7 +101,8 @@ async def _build_plan(options: Mapping[str, Any]) -> Plan:
     for node in plan.nodes:
         configs = node.configs._replace(topics=())
         nodes.append(node._replace(configs=configs))
-    # The clusters run at the same time and share their id, so a client would not notice that it has reached another.
+    # Keep the ports of killed nodes reserved. The clusters run at the same time and share their id, so a client would
+    # not notice that such a port now belongs to another cluster.
     return plan._replace(nodes=tuple(nodes), holds_killed_ports=True)
 
 
@@ -145,7 +149,7 @@ class _Trial:
         self._monitor.build_report = build_report
 
         await self._run_cases(runs, judge)
-        # These run apart from the others, whose load could delay a read until the lag has ended.
+        # The advisory cases run after the other cases, whose load could delay a read until the lag has ended.
         if not runs.not_run:
             await self._run_cases(advisories, judge)
         return build_report()
@@ -204,7 +208,11 @@ class _Trial:
         return requests, judge
 
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:
-        """Run and judge a case. A failure that offline partitions may excuse is tested again with them online."""
+        """Run and judge a case once.
+
+        If the client fails while the fault has left some of its partitions offline, the case runs again with these
+        partitions on a surviving broker. If the client fails there too, the case is wrong.
+        """
         async with self._start_cluster() as cluster:
             run, faults = await self._run_with_faults(cluster, case)
             result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
@@ -217,7 +225,7 @@ class _Trial:
         return result._replace(offline=(), wrong=1) if is_own_failure else result
 
     async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, list[Fault]]:
-        """Return the run, and the case's faults, which are removed afterwards."""
+        """Run the client with the faults of a case, and then remove the faults. Return the run and the faults."""
         faults = [Fault(injection.words) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
@@ -227,7 +235,11 @@ class _Trial:
         return run, faults
 
     async def _fails_with_partitions_online(self, case: Case, offline: Sequence[str], survivor_id: int) -> bool:
-        """Whether the client also fails when these partitions survive the fault. This is the control experiment."""
+        """Whether the client also fails under the case's faults when the ``offline`` partitions stay online.
+
+        The partitions are first moved to the broker ``survivor_id``, which the faults do not kill. If the client still
+        fails, the offline partitions were not the cause of its failure.
+        """
         partitions = []
         for name in offline:
             topic, _, index = name.rpartition("-")
@@ -242,7 +254,8 @@ class _Trial:
             return run.result.exit != 0 and not is_offline_again
 
         try:
-            # A client that fails at the mere move depends on the placement, so the experiment says nothing about it.
+            # A client that fails after the move even without faults depends on the placement of the partitions, so its
+            # failure with the faults proves nothing.
             return await fails(faults=case) and not await fails(faults=())
         except ApiError:
             # The client creates such a partition itself, so it cannot be moved beforehand.
@@ -272,7 +285,10 @@ async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedReques
 
 
 async def _find_follower_error(cluster: Cluster, received: ReceivedRequest) -> str | None:
-    """Return the error with which a follower rejects this request, if any. Brokers forward instead."""
+    """Return the error with which a follower controller rejects this request, or ``None`` if it does not reject it.
+
+    A request to a broker has no such error, because a broker forwards the request instead of rejecting it.
+    """
     follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
     if follower is None or received.listener == "broker":
         return None

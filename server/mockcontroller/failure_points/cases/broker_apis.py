@@ -4,7 +4,7 @@ LEADER_APIS = frozenset({
     "Produce", "Fetch", "ListOffsets", "DeleteRecords", "OffsetForLeaderEpoch", "DescribeProducers", "ShareFetch",
     "ShareAcknowledge",
 })  # fmt: skip
-"""A client sends these to the leader of a partition."""
+"""The APIs whose requests a client sends to the leader of a partition."""
 
 GROUP_APIS = frozenset({
     "OffsetCommit", "OffsetFetch", "OffsetDelete", "DescribeGroups", "DeleteGroups", "JoinGroup", "SyncGroup",
@@ -12,30 +12,30 @@ GROUP_APIS = frozenset({
     "ShareGroupDescribe", "DescribeShareGroupOffsets", "AlterShareGroupOffsets", "DeleteShareGroupOffsets",
     "StreamsGroupHeartbeat", "StreamsGroupDescribe", "TxnOffsetCommit",
 })  # fmt: skip
-"""A client sends these to the coordinator of a group."""
+"""The APIs whose requests a client sends to the coordinator of a group."""
 
 TRANSACTION_APIS = frozenset(
     {"InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "EndTxn", "DescribeTransactions"}
 )
-"""A client sends these to the coordinator of a transaction."""
+"""The APIs whose requests a client sends to the coordinator of a transaction."""
 
 COORDINATOR_APIS = GROUP_APIS | TRANSACTION_APIS
 ROUTED_APIS = LEADER_APIS | COORDINATOR_APIS
 
 READ_APIS = frozenset({"Fetch", "ShareFetch"})
-"""A consumer gets its records with these."""
+"""The APIs with which a consumer gets its records."""
 
 GROUP_HEARTBEAT_APIS = frozenset({"ConsumerGroupHeartbeat", "ShareGroupHeartbeat", "StreamsGroupHeartbeat"})
 """The APIs of the groups whose members join and leave by a heartbeat."""
 JOIN_APIS = GROUP_HEARTBEAT_APIS | {"JoinGroup"}
 CONSUMER_APIS = JOIN_APIS | {"OffsetFetch", "OffsetCommit", "TxnOffsetCommit"}
-"""These show that a group keeps a consumer's position."""
+"""The APIs whose use shows that a consumer keeps its position in a group."""
 
 DELIVERY_APIS = (
     "Produce", "Fetch", "ListOffsets", "OffsetFetch", "OffsetCommit", "InitProducerId", "AddPartitionsToTxn",
     "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "ShareFetch", "ShareAcknowledge",
 )  # fmt: skip
-"""These carry records, a consumer's position, or the state of a producer or transaction."""
+"""The APIs that carry records, a consumer's position, or the state of a producer or transaction."""
 
 TRANSIENT_ERRORS = {
     **dict.fromkeys(LEADER_APIS, "NOT_LEADER_OR_FOLLOWER"),

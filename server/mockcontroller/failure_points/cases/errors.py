@@ -6,4 +6,4 @@ class BaselineFailedError(Exception):
 
 
 class UnjudgedRunError(BaselineFailedError):
-    """A run has failed for a reason outside the application. The cases before it still count."""
+    """A run cannot be judged for a reason outside the application. The cases that have already finished still count."""

@@ -16,21 +16,29 @@ from mockcontroller.options.faults import ACTIONS, STALE_READ
 from mockcontroller.options.table import suggest_name
 
 BROKER_ERRORS = "broker-errors"
-"""Stands for the error in `TRANSIENT_ERRORS` that fits each request to a broker."""
+"""The name of a fault that injects, at each request to a broker, the error that `TRANSIENT_ERRORS` has for its API."""
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
-"""The default of ``--faults``. It omits `BROKER_ERRORS`, which would fail runs that pass with a released version."""
+"""The default of ``--faults`` for an admin client.
+
+`BROKER_ERRORS` is left out, because adding it would fail clients that pass with a released version of every-fault.
+"""
 BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 UNROUTED_FAULT = "error=COORDINATOR_LOAD_IN_PROGRESS"
-"""A broker returns this for InitProducerId without a transactional id, while it has no producer ids left."""
+"""The fault that `BROKER_ERRORS` injects at an InitProducerId request without a transactional id.
+
+A real broker returns this error for such a request while it has no producer ids left.
+"""
 
 _POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
 
 
 @dataclass(frozen=True)
 class FaultSpec:
-    """A fault as a user named it, with the requests that it is for: any, those of an API, or a single one.
+    """One fault of ``--faults`` as the user wrote it, with the requests to which it applies.
 
-    A subclass adds the faults for applications, through the three private methods.
+    Without ``api``, the fault applies to every request. With ``api``, it applies to the requests of that API, and with
+    ``nth`` too, to only one of them. A subclass adds the faults for applications by overriding the three private
+    methods.
     """
 
     fault: str
@@ -67,8 +75,10 @@ class FaultSpec:
         """Return the injection at the first matching request."""
         candidates = list(requests)
         if self.api and self.nth:
-            # The named request may be a retry, which only the case's other fault causes.
-            # A follower rejects it like the API's other requests. Otherwise, every fault applies as the user wrote it.
+            # The named request may be missing from the baseline, because it is a retry that only the case's other fault
+            # causes. So it is added as a candidate.
+            # Assume that a follower rejects this request with the same error as the other requests of its API. If no
+            # such error is known, the fault is injected as the user wrote it.
             known_errors = (request.refusal for request in requests if request.point.api == self.api)
             follower_error = next(filter(None, known_errors), "NOT_CONTROLLER")
             candidates.append(BaselineRequest(Point(self.api, self.nth), refusal=follower_error, at_broker=True))
@@ -92,9 +102,10 @@ def check_faults(text: str) -> None:
 
 
 def check_action(fault: str, text: str, other_names: Collection[str] = ()) -> None:
-    """Raise `OptionError` unless ``fault`` has only actions and ``times``. The message quotes the entry ``text``.
+    """Raise `OptionError` unless ``fault`` consists only of actions of the mock and the parameter ``times``.
 
-    It may suggest one of ``other_names`` for a misspelled fault.
+    The error message quotes ``text``, which is the whole entry of ``--faults``. For a misspelled fault, the message may
+    suggest one of ``other_names``.
     """
     if fault == BROKER_ERRORS:
         return
@@ -108,26 +119,29 @@ def check_action(fault: str, text: str, other_names: Collection[str] = ()) -> No
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
     request_selectors = parse_fault(parameters).keys() - ACTIONS - {"times"}
     if "stale_read" in parameters:
-        # This selects the broker that lags, and no request.
+        # With stale_read, the parameter "node" selects the broker that lags, and not a request.
         request_selectors.discard("node")
     if request_selectors:
         raise OptionError(f"--faults {text}: expected a request after @, as in elect@UnregisterController#1")
 
 
 def has_word(fault: str, name: str) -> bool:
-    """Whether the name stands among a fault's parameters."""
+    """Whether ``name`` occurs among the parameters of a fault, with or without a value."""
     parameters = split_parameters(fault)
     # The fault syntax takes a bare word that is not an action for an API name. Here, an API belongs after the @.
     return name == parameters.get("api") or name in parameters
 
 
 def select_point(point: Point) -> dict[str, Any]:
-    """Return the parameters with which a fault of the mock triggers at that request."""
+    """Return the parameters that make a fault of the mock trigger at the request ``point``."""
     return {"api": point.api, "skip": point.nth - 1}
 
 
 def inject_action(fault: str, request: BaselineRequest) -> list[Injection]:
-    """Return the injection of an action of the mock or of `BROKER_ERRORS`, unless the request cannot have it."""
+    """Return a list with the injection of ``fault`` at a request, or an empty list if the fault does not apply there.
+
+    ``fault`` is an action of the mock, or `BROKER_ERRORS`. For example, ``stale-read`` applies only to a write.
+    """
     point = request.point
     if fault == BROKER_ERRORS:
         if not request.at_broker or point.api not in BROKER_FAULTS:
@@ -153,9 +167,10 @@ def build_cases(
     select: Callable[[FaultSpec], Sequence[BaselineRequest]] | None = None,
     syntax: type[FaultSpec] = FaultSpec,
 ) -> list[Case]:
-    """Return the cases of ``--faults`` in the order of the requests ``seen``. Raises `OptionError` if none matches.
+    """Return the cases that ``text``, the value of ``--faults``, selects among the baseline's requests ``seen``.
 
-    ``select`` returns the requests at which a fault is injected, if that is not each of them.
+    The cases are in the order of these requests. By default, a fault is injected at each request that it matches. If
+    ``select`` is given, it returns the requests to consider for each fault. Raises `OptionError` if no case results.
     """
     select = select or (lambda _: seen)
     cases: list[Case] = []

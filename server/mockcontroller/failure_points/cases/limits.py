@@ -1,4 +1,4 @@
-"""The numbers among the settings of both modes."""
+"""The default timeout, and the minimum values of the numeric settings, for both modes of every-fault."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -6,7 +6,7 @@ from typing import Any
 from kafkaproto.kraft.controller_rules.options import OptionError
 
 DEFAULT_TIMEOUT_S = 90.0
-"""Longer than the 60 s after which Kafka's tools time out by themselves."""
+"""The default of ``--timeout``, which is longer than the 60 s after which Kafka's tools time out by themselves."""
 _MINIMUMS = {"timeout": 0.001, "jobs": 0, "repeat": 1, "pairs": 0, "restarts": 0}
 
 

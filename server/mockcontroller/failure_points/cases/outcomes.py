@@ -52,4 +52,4 @@ WORST_FIRST = (
     Outcome.SAME,
     Outcome.NOT_MET,
 )
-"""The outcomes of an application."""
+"""The outcomes that a run of an application can have, from the worst to the most harmless."""

@@ -9,7 +9,10 @@ from mockcontroller.options.api_names import api_keys
 
 
 def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[Case]:
-    """Return random pairs of these faults. The second may hit the retry of the first one's request."""
+    """Return up to ``count`` random cases with two faults each, combined from the cases ``singles`` with one fault.
+
+    The second fault of a pair may also be moved to the retry of the request that the first fault hits.
+    """
     injections = [case[0] for case in singles if len(case) == 1 and case[0].point.api != INPUT_API]
     pairs_by_name: dict[str, Case] = {}
     for first in injections:
@@ -23,7 +26,10 @@ def sample_pairs(singles: Sequence[Case], count: int, seed: int | None) -> list[
 
 
 def _fits_retry(first: Injection, other: Injection) -> bool:
-    """Whether ``other`` can hit the retry of ``first``. An error fits only the APIs that return it."""
+    """Whether the fault of ``other`` can be injected at the retry of the request that ``first`` hits.
+
+    For example, an error can be injected only at an API that returns this error.
+    """
     is_at_kafka = first.point.api in api_keys() and other.point.api in api_keys()
     is_unrouted_error = (other.fault, other.point.api) == (UNROUTED_FAULT, "InitProducerId")
     is_bound = other.is_follower_error or is_unrouted_error or other.reaches_application or other.is_stale_read
@@ -33,6 +39,9 @@ def _fits_retry(first: Injection, other: Injection) -> bool:
 
 
 def _move_to_retry(first: Injection, other: Injection) -> Injection:
-    """Return the fault of ``other`` at the retry of the request of ``first``."""
+    """Return a copy of the injection ``other`` that hits the retry of the request that ``first`` hits.
+
+    The retry is taken to be the next request of the same API.
+    """
     retry = Point(first.point.api, first.point.nth + 1)
     return other._replace(point=retry, words={**other.words, **select_point(retry)})

@@ -16,16 +16,22 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
 
 NO_FAULT = "no-fault"
-"""Nothing is injected. A loss in the baseline is reported under this name, so that it can be repeated like any case."""
+"""The name of a fault that injects nothing.
+
+A loss in the baseline is reported under this name, so that the user can repeat it like any other case.
+"""
 ALL_FAULTS = "all"
 """The value of ``--faults`` that gives a service every default case, and not only a few."""
 
 HTTP_API = "Http"
 DEPENDENCY_APIS = ("Dependency", *(f"Dependency{number}" for number in range(2, 10)))
 CALL_APIS = (*DEPENDENCY_APIS, HTTP_API)
-"""In a point, these stand for the calls to each ``--dependency`` in turn, and to ``--output-http``."""
+"""The names that a point has in place of a Kafka API if it selects a dependency call, as in ``Dependency#1``.
+
+There is one name for each ``--dependency``, in the order of the options, and one for ``--output-http``.
+"""
 INPUT_API = "Input"
-"""In a point, this stands for the input record before which a situation occurs."""
+"""The name that a point has in place of a Kafka API if it selects the input record before which a situation occurs."""
 
 
 class Point(NamedTuple):
@@ -61,27 +67,27 @@ class Injection(NamedTuple):
 
     @property
     def action(self) -> str:
-        """The fault. A subclass that takes ``delay=SECONDS``, as a crash does, omits that."""
+        """The text of the fault. A subclass that takes ``delay=SECONDS``, such as a crash, omits that parameter."""
         return self.fault
 
     @property
     def topic(self) -> str | None:
-        """The only topic that it hits, if it names one."""
+        """The topic to which the fault is restricted, or ``None`` if the fault names no topic."""
         return None
 
     @property
     def headings(self) -> tuple[str, str]:
-        """The headings of its row and its column in the table of an admin client."""
+        """The row heading (the request) and the column heading (the fault) in the result table of an admin client."""
         return str(self.point), self.fault
 
     @property
     def reaches_application(self) -> bool:
-        """Whether this is one of the faults for applications that their clients do not overcome by a retry."""
+        """Whether the application's own code must handle this fault, since a retry by its client cannot hide it."""
         return False
 
     @property
     def is_permanent(self) -> bool:
-        """Whether the fault is permanent, so that failing without a change is correct."""
+        """Whether no retry can overcome the fault, so that a client is right to fail without changing anything."""
         return self.is_fatal_error or self.never_ends
 
     @property
@@ -99,20 +105,23 @@ class Injection(NamedTuple):
 
     @property
     def is_follower_error(self) -> bool:
-        """Whether the user asked for NOT_CONTROLLER, which stands for a follower's error for this API."""
+        """Whether the user wrote ``error=NOT_CONTROLLER``.
+
+        The error that is then injected is the one with which a follower controller rejects a request of this API.
+        """
         return "error" in self.words and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
 
     @property
     def is_stale_read(self) -> bool:
-        """Whether brokers lag behind the request, which is a write."""
+        """Whether the fault is ``stale-read``, with which brokers show a metadata write only after a delay."""
         return "stale_read" in self.words
 
     @property
     def kills(self) -> bool:
-        """Whether a node is gone afterwards."""
+        """Whether the fault kills a node of the cluster."""
         return "kill" in self.words
 
-    # Released names.
+    # Released versions have published the following name, so it is kept as an alias.
     @property
     def lasts(self) -> bool:
         return self.is_permanent
@@ -128,7 +137,10 @@ def format_case(case: Case) -> str:
 
 
 class BaselineRequest(NamedTuple):
-    """A request of the baseline run. ``refusal`` is the error that a follower returns for it."""
+    """A request that the client has sent in a run without faults.
+
+    ``refusal`` is the error with which a follower controller rejects this request, or ``None`` if there is none.
+    """
 
     point: Point
     refusal: str | None
@@ -137,4 +149,4 @@ class BaselineRequest(NamedTuple):
     is_routed: bool = True
     """False for InitProducerId without a transactional id, which needs no coordinator."""
     time: float = 0.0
-    """For an admin client, the time of its arrival in seconds."""
+    """For an admin client, the time at which the request arrived, in seconds."""

@@ -24,7 +24,7 @@ class RiskCode(enum.StrEnum):
 
 
 RISKS_AMONG_WARNINGS = (RiskCode.FAILED_WRITE, RiskCode.LATEST)
-"""Released programs find these among a report's warnings, so their messages are there too."""
+"""The risks whose messages also appear in ``Report.warnings``, where programs for released versions look for them."""
 
 
 class NamedInput(NamedTuple):
@@ -35,23 +35,23 @@ class NamedInput(NamedTuple):
     offset: int
     key: str | None
     commit: str | None
-    """The request that has committed its offset, such as ``OffsetCommit#1``."""
+    """The request that has committed the offset of this input, such as ``OffsetCommit#1``, or ``None`` if none has."""
 
 
 class Risk(NamedTuple):
-    """All that a trial has seen of one risk."""
+    """One kind of possible loss that only the user can judge, with all the cases and inputs that have shown it."""
 
     code: RiskCode
     message: str
     cases: Sequence[str] = ()
-    """The cases that have shown it. The runs without faults are not listed."""
+    """The names of the cases that have shown the risk. The runs without faults are not listed."""
     inputs: Sequence[NamedInput] = ()
     fails: bool = False
-    """Whether ``--fail-on`` names it."""
+    """Whether the risk fails the trial, because ``--fail-on`` includes it and ``--accept-risk`` does not."""
 
     @property
     def title(self) -> str:
-        """What a report prints before its message."""
+        """The label that a report prints before the message of the risk, such as "risk latest"."""
         return f"risk {self.code}{' (fails by --fail-on)' if self.fails else ''}"
 
     @property

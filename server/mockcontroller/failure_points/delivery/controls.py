@@ -1,4 +1,8 @@
-"""The runs that show whether a situation can be judged. They get its input, and no fault."""
+"""Runs the controls, which show whether a situation can be judged.
+
+A *situation* is a case that changes how the input arrives. A *control* is a run that gets the input of a situation, but
+not its fault. If the control goes wrong too, the fault is not to blame.
+"""
 
 from __future__ import annotations
 
@@ -30,17 +34,23 @@ _FENCING_ERROR = re.compile("PRODUCER_FENCED|INVALID_PRODUCER_EPOCH|FENCED_INSTA
 
 
 class Controls:
-    """The controls of one trial. Each runs at most once, when it is first needed."""
+    """Runs the controls of one trial: runs that get the input of a situation, but not its fault.
+
+    Each control runs at most once, when a case first needs it.
+    """
 
     def __init__(self, runner: ApplicationRunner, baseline: Baseline) -> None:
         self.waits_for_batches = False
-        """Whether a control has shown that the service leaves an incomplete batch until more input arrives."""
+        """Whether a control has shown that the service commits an incomplete batch only when more input arrives."""
         self._runner = runner
         self._baseline = baseline
         self._ledgers: dict[object, Ledger] = {}
 
     async def check_instances(self, case: Case) -> Remark | None:
-        """Return why a case cannot have the second instance that it needs, if it cannot."""
+        """Return the reason why the service cannot run with the second instance that a case needs.
+
+        Return ``None`` if two instances can run side by side, or if the case needs no second instance.
+        """
         if not find_class(case[0].fault).needs_second_instance:
             return None
         ledger = await self._run(SideBySide, case)
@@ -52,7 +62,11 @@ class Controls:
         return await self._check_parts(case) or Remark("the second instance cannot run beside the first", problem)
 
     async def check_copies(self, case: Case) -> Remark | None:
-        """Return why a backlog cannot be judged, if the service does not treat a copy like its original."""
+        """Return the reason why a backlog case cannot be judged, or ``None`` if there is no such reason.
+
+        A backlog consists of copies of the input records with new ids. It can be judged only if the service treats a
+        copy like its original, which a control with one copy of each record shows.
+        """
         if not _has_copies(case):
             return None
         ledger = await self._run(OneCopyEach, case)
@@ -64,7 +78,10 @@ class Controls:
         return Remark(text, _describe_copies(verdict))
 
     def judge_controls(self, case: Case) -> list[Verdict]:
-        """Return the verdicts on the controls that have run for a case, in which any missing record is only a risk."""
+        """Return the verdicts on the controls that have already run for a case.
+
+        In these verdicts, a missing record counts only as a risk and not as a loss.
+        """
         controls: list[type[Situation]] = [InParts, InPortions]
         if find_class(case[0].fault).needs_second_instance:
             controls.append(SideBySide)
@@ -72,15 +89,23 @@ class Controls:
         return [judge_run(case, ledger, self._baseline, has_wrong_control=True) for ledger in ledgers if ledger]
 
     def has_join_problem(self, case: Case) -> bool:
-        """Return whether the control with a second instance was wrong. The case may not show that, by its timing."""
+        """Return whether the case needs a second instance, and the control with two undisturbed instances went wrong.
+
+        The problem depends on timing, so the run of the case itself may not show it.
+        """
         ledger = self._ledgers.get(_build_run_key(SideBySide, case))
         if ledger is None or not find_class(case[0].fault).needs_second_instance:
             return False
         return self._describe_problem(case, ledger) is not None
 
     async def check_wrong_run(self, case: Case, verdict: Verdict) -> Remark | None:
-        """Return why the wrong run of a situation does not count, if its input alone makes a difference."""
-        # A limit that is never lifted would stop the control in portions too, which would then hide the stall.
+        """Run the control of a situation, and return the reason why the situation's own run does not count.
+
+        The run does not count if the control goes wrong too, since the way in which the input arrives then changes the
+        output without any fault. Return ``None`` if the control passes.
+        """
+        # A backlog that has hung is not checked with the control that sends the copies in small portions. A service
+        # that stalls for good at some limit would stall in that control too, which would then excuse the stall.
         if not _has_copies(case) or verdict.outcome is Outcome.HUNG:
             return await self._check_parts(case)
         problem = self._describe_problem(case, await self._run(InPortions, case))
@@ -105,9 +130,13 @@ class Controls:
         return self._ledgers[key]
 
     def _may_be_rebalance_defect(self, case: Case, ledger: Ledger) -> bool:
-        """Whether records are merely missing. The join is a rebalance, so the cases must judge that.
+        """Whether the only problem of the control with two instances is that records are missing.
 
-        In a file, the instances may rather have overwritten each other's lines.
+        The join of the second instance causes a rebalance, and a loss at a rebalance is a defect that the cases must
+        judge. So such a control does not rule out the cases.
+
+        The result is false if the output may be a file that both instances share, because they may then have
+        overwritten each other's lines instead.
         """
         may_share_file = ledger.outputs.has_command and not self._baseline.settings.dependency
         if may_share_file or ledger.faults.obstacles or ledger.attempts[0].stop is None:
@@ -133,12 +162,15 @@ def _has_copies(case: Case) -> bool:
 
 
 def _build_run_key(control: type[Situation], case: Case) -> object:
-    """Return what the cases that can share a run of a control have in common."""
+    """Return the key under which the run of a control is cached. Cases with the same key share that run."""
     return control.name, case[0].point, tuple(case[0].words.items())
 
 
 def _describe_copies(verdict: Verdict) -> str:
-    """Return a clause on a run with one copy of each record. It avoids the word "lost", which would be a verdict."""
+    """Return a clause on what went wrong in the control that gets one copy of each input record.
+
+    The clause says "missing" instead of "lost", because "lost" would read as a verdict on the service.
+    """
     ledger = verdict.account.ledger
     if ledger.attempts[0].stop is None:
         return f"with one copy of each record, {describe_failure(ledger.attempts[0].result)}"
@@ -149,7 +181,10 @@ def _describe_copies(verdict: Verdict) -> str:
 
 
 def _describe_conflict(ledger: Ledger) -> str | None:
-    """Return a clause on how the instances exclude each other, if they do."""
+    """Return a clause on why two instances of the service cannot run together, or ``None`` if nothing shows that.
+
+    Either one instance gets a fencing error, or the second instance exits by itself.
+    """
     outcomes = (request.completion.outcome or "" for request in ledger.requests if request.completion)
     if error := next(filter(None, map(_FENCING_ERROR.search, outcomes)), None):
         return f"one gets {error[0]}, so put {INSTANCE} into its transactional.id or group.instance.id"

@@ -101,9 +101,12 @@ class Trial:
         self._summary = Summary(baseline)
         self._controls = Controls(runner, baseline)
         self._longer_reference: Baseline | None = None
-        """A run without faults that has got further input."""
+        """A run without faults that has got additional input, as the reference for cases that get the same input."""
         self._repetition: Ledger | None = None
-        """A complete run and a further one, which show whether the application starts over."""
+        """A run without faults in which the application was started again after it had finished.
+
+        The second start shows whether the application starts over, and writes all its output again.
+        """
 
     @classmethod
     async def begin(cls, runner: ApplicationRunner, settings: DeliverySettings) -> Trial:
@@ -118,11 +121,14 @@ class Trial:
         return cls(runner, baseline)
 
     async def run(self, plan: Plan, replica_count: int, monitor: Monitor) -> Report:
-        """Return the report, without its time. If the cluster fails, it has the cases that have run until then."""
+        """Run all cases, and return the report with ``seconds`` left at 0.
+
+        If the cluster fails, the report has the cases that have run until then.
+        """
         ledgers = self._baseline.ledgers
         without_faults = combine_runs([self._judge((), ledger) for ledger in ledgers])
         if not without_faults.right:
-            # An output that lacks records is no reference for the cases.
+            # The application loses records even without faults, so its output cannot be the reference for cases.
             no_cases = CaseSelection(cases=[], warnings=[])
             monitor.build_report = partial(self._summary.build_report, [without_faults], no_cases)
             return monitor.build_report()
@@ -144,7 +150,7 @@ class Trial:
         return self._build_report(runs, selection, error)
 
     async def _run_cases(self, runs: CaseRuns) -> str | None:
-        """Return the error that has ended the cases early, if any."""
+        """Run the cases one after another. Return the error that has ended them early, or ``None`` if all have run."""
         for index, case in enumerate(runs.cases):
             name = f"case {index + 1} of {len(runs.cases)}, {format_case(case)}"
             try:
@@ -159,7 +165,12 @@ class Trial:
         return self._summary.build_report(runs.results, selection, error)._replace(not_run=runs.not_run)
 
     async def _run_case_once(self, case: Case) -> Result:
-        """Run and judge a case. If it passes although its hold or its outage was cut short, try another hold."""
+        """Run and judge a case, and run it again with another `Hold` if the first result is not conclusive.
+
+        A crash can first hold a request for some time, and a long outage lasts for some time. If the run passes
+        although that time was cut short, the case runs again with the whole delay. If the application has ended before
+        the crash, the case runs again without a hold.
+        """
         if list_faults(case)[0].arrival.is_staged:
             return await self._run_situation(case)
         results = []
@@ -178,7 +189,10 @@ class Trial:
         return await self._discard_new_start(case, ledger)
 
     async def _run_situation(self, case: Case) -> Result:
-        """Run and judge a situation. A wrong run counts only if its control passes."""
+        """Run and judge a situation, which is a case that changes how the input arrives.
+
+        A wrong run counts only if the control passes, which gets the same input without the fault.
+        """
         if obstacle := await self._controls.check_instances(case) or await self._controls.check_copies(case):
             return self._rule_out(case, obstacle)
         ledger = await self._run_until_decided(case)
@@ -193,7 +207,11 @@ class Trial:
         return self._report(case, ledger, verdict)
 
     async def _allow_for_batches(self, case: Case, ledger: Ledger) -> Ledger:
-        """Repeat a run that may have taken an incomplete batch for a stall. Any other wrong outcome stands."""
+        """Return the ledger by which to judge a case, now that the service is known to wait for full batches.
+
+        The runner may have mistaken the wait for a stall. So if the outcome is still ``hung``, the case runs again and
+        the new ledger is returned. A run with any other outcome is not repeated.
+        """
         ledger = replace(ledger, waits_for_batches=True)
         if judge_run(case, ledger, self._baseline).outcome is Outcome.HUNG:
             return await self._run_until_decided(case)
@@ -207,7 +225,7 @@ class Trial:
         return self._rule_out(case, obstacle)
 
     def _rule_out(self, case: Case, obstacle: Remark) -> Result:
-        """Report a case as not tested, with the risks of the records that are missing in its controls."""
+        """Return a result that marks a case as not tested. Records that are missing in its controls become risks."""
         self._add_control_risks(case)
         self._summary.add_run(case, self._baseline.first.ledger, [obstacle])
         return report_obstacle(case, obstacle.text)
@@ -217,12 +235,19 @@ class Trial:
             self._summary.risks.add_missing_records(case, verdict)
 
     async def _discard_new_start(self, case: Case, ledger: Ledger) -> Ledger:
-        """Return the ledger without its further run, if the application starts over and so would hide any loss."""
+        """Return the ledger by which to judge a run, without the final restart if that restart would hide a loss.
+
+        When records are missing, the runner starts the application once more without faults. An application that starts
+        over then writes all its output again, including the lost records. For such an application, the ledger from
+        before the restart is returned.
+        """
         rewritten = list_rewritten_losses(ledger, self._baseline)
         if ledger.before_rerun is None or not rewritten:
             return ledger
         if self._repetition is None:
-            # One that resumes also writes everything, if all its writes had failed. It does not after a complete run.
+            # An application that resumes correctly also writes all its output after the restart, if all its earlier
+            # writes had failed. To tell the two apart, restart the application after a complete run: only an
+            # application that starts over repeats its output then.
             self._repetition = await self._runner.run((), Hold.NONE, lambda _: True)
         if rewritten.isdisjoint(list_rewritten_outputs(self._repetition, self._baseline)):
             if any(attempt.result.exit != 0 for attempt in self._repetition.attempts):
@@ -234,7 +259,11 @@ class Trial:
         return ledger.before_rerun
 
     async def _run_with_further_input(self, case: Case, hold: Hold) -> list[Result]:
-        """Return a wrong result if the service loses records when input goes on, as it does in production."""
+        """Run a case again with additional input, and return a list with its result if the service loses records.
+
+        A service that seemed to stall may go on when more input arrives, as input does in production, and may then
+        commit past records that it has not delivered. The list is empty if the run shows no such loss.
+        """
         ledger = await self._runner.run(
             list_faults(case), hold, lambda ledger: ledger.has_caught_up, has_further_input=True
         )
@@ -249,7 +278,7 @@ class Trial:
         verdict = judge_run(case, ledger, reference)
         if not verdict.findings.difference.lost:
             if verdict.findings.has_unchecked_changes or verdict.findings.difference.unexpected:
-                # Changed records may result from the time of that input.
+                # Changed records are not counted as wrong, since they may depend on when the additional input arrived.
                 self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
             if not verdict.is_wrong:
                 self._summary.risks.add_missing_records(case, verdict)
@@ -263,7 +292,10 @@ class Trial:
         return [result]
 
     async def _run_longer_reference(self) -> Baseline | None:
-        """Return a reference that has got the further input too, or ``None`` if its run has failed."""
+        """Return a baseline from a run without faults that has got the additional input too.
+
+        The first successful run is reused. Return ``None`` if the service has not finished that input.
+        """
         if self._longer_reference is None:
             ledger = await self._runner.run(has_further_input=True)
             if ledger.has_caught_up:
@@ -291,11 +323,12 @@ async def _run_without_faults(runner: ApplicationRunner, settings: DeliverySetti
 
 def _choose_next_hold(case: Case, hold: Hold, ledger: Ledger) -> Hold | None:
     if ledger.faults.has_shortened_hold:
-        # That commit did no harm, as in an application that filters. A later one still can.
+        # A commit has ended the hold early and has lost nothing, as happens if the application filters records. A later
+        # commit can still lose a record, so the next run holds for the whole delay.
         return Hold.WHOLE_DELAY
     has_hold = any(fault.crash_delay_s for fault in list_faults(case))
     may_have_held = has_hold and (ledger.faults.all_matched or len(case) > 1)
     if hold is not Hold.NONE and not ledger.all_triggered and may_have_held:
-        # The application may have given up the held request, and ended before its crash.
+        # The application may have given up on the held request, and exited before the runner could crash it.
         return Hold.NONE
     return None

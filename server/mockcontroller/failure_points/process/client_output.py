@@ -5,7 +5,11 @@ from itertools import groupby
 
 _LAST_LINE_COUNT = 3
 _HEAD_LINE_COUNT = 4
-"""Java names the place of an error at the start of its stack trace, and a tool prints its error before its usage."""
+"""The number of lines that are kept from the beginning of a shortened output or stack trace.
+
+The beginning matters, because Java names the place of an error at the start of its stack trace, and a tool prints its
+error before its usage.
+"""
 _MAX_TRACE_LINES = 12
 _MAX_OUTPUT_LINES = 40
 _MAX_QUOTED_LENGTH = 200
@@ -34,7 +38,7 @@ def strip_control_codes(output: str) -> str:
 
 
 def last_lines(output: str) -> list[str]:
-    """Return the last meaningful lines. Indented ones belong to stack traces, so the others are preferred."""
+    """Return the last meaningful lines of an output. Unindented lines are preferred, as stack traces are indented."""
     output = strip_control_codes(output)
     lines = [line for line in output.splitlines() if line.strip() and not line.startswith("Traceback ")]
     unindented_lines = [line for line in lines if not line[0].isspace()]
@@ -52,11 +56,15 @@ def label_output(output: str) -> list[str]:
 
 
 def find_error_line(output: str) -> str | None:
-    """Return the only line, or the last that looks like a fatal error, unless it is too long for a sentence."""
+    """Return the line of an output that best states the error, to quote in a sentence.
+
+    The line is the only line of the output, or else the last line that looks like a fatal error. Return ``None`` if
+    there is no such line, or if it is too long for a sentence.
+    """
     lines = _abridge_output(output)
     if len(lines) > 1:
         lines = [line for line in lines if not line[0].isspace() and _ERROR_LINE.search(line)]
-    # It is never cut, since a part of a password could not be redacted.
+    # A long line is dropped instead of shortened, since redaction would not recognize a password that is cut in two.
     return lines[-1] if lines and len(lines[-1]) <= _MAX_QUOTED_LENGTH else None
 
 

@@ -20,12 +20,15 @@ from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
 
 OUTPUT_BYTES = 20_000
-"""How much of the end of a client's output is kept."""
+"""The number of bytes that are kept from the end of a client's output."""
 _CUT_TEXT = re.compile(r".{0,1000}(?=\n)|\S*")
-"""The rest of a line, or in a very long line the rest of a word."""
+"""Matches the incomplete first line of a truncated output, or only its first word if that line is very long."""
 _DESCENDANT_POLL_S = 0.05
 _LAST_GRACE_S = 3.0
-"""This long before they are killed, descendants get SIGTERM in any case. A held write is released before that."""
+"""The seconds before the final kill at which the runner itself sends SIGTERM to descendants that still run.
+
+If a fault holds a write during the shutdown, the fault releases the write before that moment.
+"""
 
 
 class ClientProcess:
@@ -35,7 +38,7 @@ class ClientProcess:
         self.scope = trio.CancelScope(relative_deadline=timeout)
         self.is_terminating = False
         self.has_late_descendants = False
-        """Whether descendants still ran long after SIGTERM, which the process may not have passed on."""
+        """Whether child processes still ran long after SIGTERM. Their parent may not have forwarded the signal."""
         self._running_scope = trio.CancelScope()
         self._process: trio.Process | None = None
         self._stdout: IO[bytes] | None = None
@@ -43,7 +46,10 @@ class ClientProcess:
     async def run(
         self, arguments: Sequence[str], *, keeps_stdout: bool, environment: Mapping[str, str] | None = None
     ) -> ClientResult:
-        """Run the process until it exits, and then kill what is left. Raises `OptionError` if it cannot start."""
+        """Run the process until it exits, and then kill any remaining processes of its session.
+
+        Raises `OptionError` if the process cannot start.
+        """
         with tempfile.TemporaryFile() as output, tempfile.TemporaryFile() as separate_stdout:
             # A shared file keeps both streams in order. A comparison needs stdout alone, without retry warnings.
             stdout = separate_stdout if keeps_stdout else output
@@ -62,7 +68,7 @@ class ClientProcess:
             return ClientResult(exit_code, output=_read_tail(separate_stdout) + _read_tail(output), value=stdout_text)
 
     def terminate(self, grace_s: float) -> None:
-        """Send SIGTERM, and kill the process if it still runs after that time."""
+        """Send SIGTERM, and kill the process if it still runs after ``grace_s`` seconds."""
         if self._process is not None and not self.is_terminating:
             self._process.terminate()
         self.is_terminating = True
@@ -80,7 +86,7 @@ class ClientProcess:
                 processes = [leader, *leader.children(recursive=True)]
         ports: set[int] = set()
         for process in processes:
-            # It may have exited meanwhile.
+            # The process may have exited since it was listed.
             with suppress(psutil.Error):
                 ports.update(connection.laddr.port for connection in process.net_connections("tcp") if connection.laddr)
         return ports
@@ -91,7 +97,7 @@ class ClientProcess:
             raise NotImplementedError("only a service is read while it runs, and Windows cannot run one")
         data = b""
         if self._stdout is not None and not self._stdout.closed:
-            # The process shares the file's position, so that must not move.
+            # The running process writes at the same file position, so read with pread, which does not move it.
             descriptor = self._stdout.fileno()
             data = os.pread(descriptor, os.fstat(descriptor).st_size, 0)
         return ClientResult(exit=None, value=data.decode("utf-8", "replace"))
@@ -111,10 +117,11 @@ class ClientProcess:
                 await process.wait()
 
     async def _wait_for_shutdown(self, process: trio.Process) -> None:
-        """Wait for the process and its descendants, and pass SIGTERM on to those if it has not.
+        """Wait until the process and its descendants have exited after SIGTERM, and signal the descendants if needed.
 
-        A plain shell dies of the signal, and leaves its service running. An entrypoint forwards the signal, and a
-        second one would make many services skip their shutdown.
+        A plain shell dies of SIGTERM and leaves the service that it has started running, so the descendants then get
+        SIGTERM at once. An entrypoint script forwards the signal itself, and a second SIGTERM would make many services
+        skip their orderly shutdown. So in all other cases the descendants get SIGTERM only shortly before the kill.
         """
         has_forwarded = False
         while process.returncode is None or has_descendants(process):
@@ -147,6 +154,10 @@ def _read_tail(output: IO[bytes]) -> str:
 
 
 def decode_tail(output: bytes) -> str:
-    """Return the end of an output. What was cut is dropped, since a part of a password could not be redacted."""
+    """Return the last `OUTPUT_BYTES` bytes of an output as text.
+
+    If the cut splits a line, the rest of that line is dropped too, or in a very long line the rest of the word.
+    Redaction would not recognize a password that is cut in two.
+    """
     tail = output[-OUTPUT_BYTES:].decode("utf-8", "replace")
     return _CUT_TEXT.sub("…", tail, count=1) if len(output) > OUTPUT_BYTES else tail

@@ -39,5 +39,5 @@ def format_failure(cause: str, result: ClientResult, advice: Iterable[str] = (),
 
 
 def format_hints(advice: Iterable[str]) -> list[str]:
-    """Return the lines that end such an error."""
+    """Return a line that begins with "hint:" for each piece of advice. These lines end an error message."""
     return [f"hint: {line}" for line in advice]

@@ -63,7 +63,7 @@ class ClientUnderTest(Protocol):
         ...
 
     async def run(self, cluster: Any, seconds: float) -> ClientResult:
-        """Run it once against that cluster, with a timeout in seconds."""
+        """Run the client once against the cluster, with a timeout of ``seconds``."""
         ...
 
 
@@ -78,7 +78,10 @@ class Command:
     most_waiting = 6 * usual_jobs
 
     def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False, needs_address: bool = True) -> None:
-        """Take the command line. Raises `OptionError` if it ``needs_address`` and has no such placeholder."""
+        """Store the command's arguments.
+
+        Raises `OptionError` if ``needs_address`` is true and no argument has a placeholder for the cluster's address.
+        """
         self.words = words
         self._keeps_stdout = keeps_stdout
         placeholders = {match["name"] for argument in words for match in _PLACEHOLDER.finditer(argument)}
@@ -97,7 +100,10 @@ class Command:
         }
 
     def reject_misspelled_address(self) -> None:
-        """For a command that lacks its address, raise `OptionError` if it seems to have misspelled the placeholder."""
+        """Raise `OptionError` if the command seems to misspell an address placeholder, as in ``{bootstrap_servers}``.
+
+        Use this method only for a command that lacks the placeholder that it needs.
+        """
         for name in _POSSIBLE_PLACEHOLDER.findall(" ".join(self.words)):
             if name not in ADDRESSES and (suggestion := suggest_name(name, ADDRESSES)):
                 raise OptionError(f"unknown placeholder {{{name}}}{suggestion}")
@@ -107,22 +113,25 @@ class Command:
         return AsyncMockCluster(plan)
 
     async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
-        """Run the command in its own process group, which ends with it. Raises `OptionError` if it cannot start."""
+        """Run the command in its own process group, and kill the rest of that group when the command exits.
+
+        Raises `OptionError` if the command cannot start.
+        """
         result = await ClientProcess(seconds).run(self.resolve(cluster), keeps_stdout=self._keeps_stdout)
         await _wait_until_disconnected(cluster)
         return result
 
     def resolve(self, cluster: AsyncMockCluster) -> list[str]:
-        """Return the arguments with the values of that cluster in place of the placeholders."""
+        """Return the command's arguments, with each placeholder replaced by its value for the given cluster."""
         resolve = partial(_resolve_placeholder, cluster)
         return [_PLACEHOLDER.sub(resolve, argument) for argument in self.words]
 
 
 class Function:
-    """A function that gets a mock of several nodes. It fails by raising an error.
+    """A Python function as the client under test. The function gets the mock cluster, and fails by raising an error.
 
-    A trio function runs in the trio run of the mock, any other in a thread. Only running an async function shows which
-    library it needs, so its first run may raise `AsyncLibraryError`.
+    A trio function runs in the same trio event loop as the mock. Any other function runs in a thread. Only running an
+    async function shows whether it needs trio or asyncio, so its first run may raise `AsyncLibraryError`.
     """
 
     # A Python client mostly waits for I/O and needs no process, so many can run at once.
@@ -156,7 +165,7 @@ class Function:
     async def _run_once(self, cluster: AnyCluster, seconds: float) -> ClientResult:
         with trio.move_on_after(seconds):
             if not self._in_trio:
-                # A limiter of its own, since abandoned threads would use up the default one.
+                # Each thread gets its own limiter, since abandoned threads would use up trio's default limiter.
                 return await trio.to_thread.run_sync(
                     self._call_in_thread, cluster, seconds, abandon_on_cancel=True, limiter=trio.CapacityLimiter(1)
                 )
@@ -171,7 +180,8 @@ class Function:
         try:
             value: Any = self._function(cluster)
             if self._is_async:
-                # The cancellation only ends the thread. It comes later than the timeout, which reports the hang.
+                # This asyncio timeout serves only to end the thread. It expires after the timeout in _run_once, which
+                # is the one that reports the hang.
                 value = asyncio.run(asyncio.wait_for(value, seconds + 1))
         except BaseException as error:
             # pytest's outcomes do not derive from Exception.
@@ -203,14 +213,17 @@ def _resolve_placeholder(cluster: AsyncMockCluster, match: re.Match[str]) -> str
 
 
 def _list_initial_directory_ids(plan: Plan) -> dict[int, str]:
-    """Return the voters' directory ids at the start, since the command may run again after it has removed a voter."""
+    """Return the directory id that each voter had when the cluster started, by voter id.
+
+    The current voters are not used, since the command may run again after it has removed a voter.
+    """
     if plan.beginning is None or plan.beginning.image is None:
         return {}
     return {voter.voter_id: uuid_to_text(voter.directory_id) for voter in plan.beginning.image.quorum.recorded_voters}
 
 
 async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
-    """Return once the last request of a client that is gone was handled."""
+    """Wait briefly until the nodes have closed all connections of an exited client, and so handled its last request."""
     with trio.move_on_after(_DISCONNECT_TIMEOUT_S):
         for node in cluster.cluster.nodes.values():
             await node.server.wait_until_disconnected()

@@ -21,7 +21,7 @@ def has_fixed_address(options: Mapping[str, Any]) -> bool:
 
 
 def build_client(words: Sequence[str], options: Mapping[str, Any], *, keeps_stdout: bool) -> Command:
-    """Return the command under test. ``options`` are the mock's."""
+    """Return the command under test. ``options`` are the options of the mock cluster."""
     is_application = bool(options.get("real_brokers"))
     command = Command(words, keeps_stdout=keeps_stdout, needs_address=not is_application)
     if is_application:
@@ -30,7 +30,10 @@ def build_client(words: Sequence[str], options: Mapping[str, Any], *, keeps_stdo
 
 
 def check_broker_address(application: Command, options: Mapping[str, Any]) -> None:
-    """Raise `OptionError` if nothing leads an application to the real brokers."""
+    """Raise `OptionError` if an application has no way to find the real brokers.
+
+    Either its command must contain ``{bootstrap_server}``, or ``--broker-listen`` must give the brokers a fixed port.
+    """
     if not application.wants_broker and not has_fixed_address(options):
         application.reject_misspelled_address()
         raise OptionError(

@@ -8,7 +8,7 @@ GROUP = "{group}"
 WORK_DIR = "{work_dir}"
 INSTANCE = "{instance}"
 INSTANCE_PLACEHOLDER = re.compile(rf"(?<!\$){re.escape(INSTANCE)}")
-"""It is replaced only with ``--instances``, since a command may have that text for a purpose of its own."""
+"""Matches ``{instance}``, which is replaced only with ``--instances``, since a command may use that text otherwise."""
 RUN_PLACEHOLDER = re.compile("|".join(map(re.escape, (INPUT_TOPIC, OUTPUT_TOPIC, GROUP))))
 _RUN_PLACEHOLDER_OR_DIRECTORY = re.compile(rf"{RUN_PLACEHOLDER.pattern}|(?<!\$){re.escape(WORK_DIR)}")
 _OWN_WORK_DIR = re.compile(
@@ -22,8 +22,9 @@ _OWN_WORK_DIR = re.compile(
 
 
 def select_run_placeholders(argument: str) -> re.Pattern[str]:
-    """Return the pattern of the placeholders whose values are new in each run, which needs real brokers.
+    """Return the pattern that finds, in this argument, the placeholders whose values are new in each run.
 
-    An inline script may have a variable ``work_dir`` of its own. That is left alone, as is a shell's ``${work_dir}``.
+    These placeholders are replaced only with real brokers. If the argument is an inline script with its own variable
+    ``work_dir``, the pattern does not match ``{work_dir}``. The pattern never matches a shell's ``${work_dir}``.
     """
     return RUN_PLACEHOLDER if _OWN_WORK_DIR.search(argument) else _RUN_PLACEHOLDER_OR_DIRECTORY

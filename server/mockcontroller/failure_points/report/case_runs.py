@@ -16,13 +16,17 @@ from mockcontroller.failure_points.report.monitor import Monitor, Progress
 from mockcontroller.failure_points.report.results import Result
 
 _RUNS_OF_FAILING_CASE = 3
-"""Runs of a case that fails or does not trigger. Some clients pick a node at random, and fail only sometimes."""
+"""How often a case runs if it fails or its fault does not trigger.
+
+Some clients pick a node at random, and so fail only in some runs.
+"""
 
 
 class CaseRuns:
-    """Repeats the cases of a trial as needed, and keeps each run, so that an early end cannot discard a wrong one.
+    """Runs each case of a trial as often as needed, and collects the results.
 
-    With ``fail_fast``, the first wrong run cancels all other cases. Its own case is still repeated.
+    A wrong run is recorded at once, before the case is repeated, so that an interrupted trial still reports it. With
+    ``fail_fast``, the first wrong run cancels all other cases, but the case of that run is still repeated.
     """
 
     def __init__(
@@ -51,11 +55,11 @@ class CaseRuns:
 
     @property
     def not_run(self) -> list[str]:
-        """The names of all other cases."""
+        """The names of the cases that have no result yet, because they have neither finished nor had a wrong run."""
         return [format_case(case) for index, case in enumerate(self.cases) if index not in self._results]
 
     async def run_case(self, index: int, run_once: Callable[[Case], Awaitable[Result]]) -> None:
-        """Run one of the cases. Several may run at the same time."""
+        """Run the case with this index as often as needed. Several cases may run concurrently."""
         runs: list[Result] = []
         with self._scopes[index]:
             while needs_run(runs, self._repeat, slow_outcomes=self._slow_outcomes):
@@ -84,7 +88,11 @@ class CaseRuns:
 
 
 def needs_run(results: Sequence[Result], repeat: int, *, slow_outcomes: Collection[Outcome] = ()) -> bool:
-    """Whether a case must run again. It runs at least ``repeat`` times, and no more after the ``slow_outcomes``."""
+    """Whether a case must run again, given the ``results`` of its runs so far.
+
+    A case runs at least ``repeat`` times. If a run was wrong or its fault did not trigger, the case runs up to three
+    times. These extra runs are skipped if the last run has one of the ``slow_outcomes``, or could not be judged.
+    """
     if len(results) < repeat:
         return True
     last = results[-1]
@@ -95,7 +103,10 @@ def needs_run(results: Sequence[Result], repeat: int, *, slow_outcomes: Collecti
 
 
 def combine_runs(results: Sequence[Result]) -> Result:
-    """Return the first of the worst results of a case, with the totals of all its runs."""
+    """Combine the runs of a case into one result, which describes the worst run and counts all wrong runs and tries.
+
+    Of several equally bad runs, the first is described.
+    """
     triggered = [result for result in results if result.outcome is not Outcome.NOT_MET]
     failed = [result for result in triggered if not result.right]
     judged = [result for result in triggered if not result.offline]
@@ -104,5 +115,5 @@ def combine_runs(results: Sequence[Result]) -> Result:
 
 
 def _rank(result: Result) -> int:
-    """Return a lower number for a worse outcome. Those of an admin client are all equal."""
+    """Return a sort key that is lower for a worse outcome. All outcomes of an admin client have the same key."""
     return 0 if result.delivery is None else WORST_FIRST.index(result.outcome)

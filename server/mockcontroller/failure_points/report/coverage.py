@@ -9,7 +9,10 @@ from kafkaupgrade.text.wording import format_count, format_names
 
 
 class Coverage(NamedTuple):
-    """The extent of a run with real brokers. The first four fields count the records of a run without faults."""
+    """What a trial with real brokers has judged, and what it has not tried.
+
+    ``input``, ``fetched``, ``acknowledged`` and ``output`` are numbers of records in a run without faults.
+    """
 
     input: int
     fetched: int
@@ -17,9 +20,9 @@ class Coverage(NamedTuple):
     """The written records whose acknowledgement reached the application, in all topics."""
     output: int
     judged_topics: Sequence[str]
-    """The topics of the output. There is none if only lines are judged."""
+    """The output topics that were judged. The list is empty if only lines are judged."""
     other_topics: Sequence[str]
-    """The other topics that any run has written to."""
+    """The topics that the application has written to in any run, and that are not judged as its output."""
     not_tried: Sequence[str]
     has_output_command: bool = False
     """Whether the lines of ``--output-command`` are judged."""
@@ -27,23 +30,23 @@ class Coverage(NamedTuple):
     """The number of inputs with each fate, without faults."""
     has_output_http: bool = False
     accepted_calls: int = 0
-    """The lines of ``--input-command``."""
+    """The number of incoming calls that the service has accepted. ``--input-command`` prints a line for each."""
     untried_triggers: Sequence[str] = ()
-    """The entries of ``not_tried`` that are known triggers of losses. Each gets its own line."""
+    """The entries of ``not_tried`` that are known causes of losses. `describe_untried` gives each its own line."""
     omissions: Sequence[str] = ()
-    """What was not tried although it applies to this application, each with its option."""
+    """The lines of the text report on what applies to this application but was not tried, each with its option."""
 
     def describe(self) -> list[str]:
-        """Return lines with the whole coverage."""
+        """Return the lines of `describe_extent`, followed by the lines of `describe_untried`."""
         return [*self.describe_extent(), *self.describe_untried()]
 
     def describe_untried(self) -> list[str]:
-        """Return lines with all of ``not_tried``."""
+        """Return lines that list every entry of ``not_tried``."""
         limits = "; ".join(entry for entry in self.not_tried if entry not in self.untried_triggers)
         return [f"not tried: {entry}" for entry in (limits, *self.untried_triggers)]
 
     def describe_extent(self) -> list[str]:
-        """Return lines with the records of a run without faults, and the topics that were not judged."""
+        """Return lines that count the records of a run without faults, and name the topics that were not judged."""
         parts = [f"{format_count(self.input, 'input record')}, {self.fetched} fetched"] if self.input else []
         if self.accepted_calls:
             parts.append(format_count(self.accepted_calls, "accepted call"))

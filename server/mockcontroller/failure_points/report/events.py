@@ -1,4 +1,4 @@
-"""What has happened in one run of an application. Its timeline, its chart and its list of requests show these."""
+"""The events of one run of an application, which the reports show as a timeline, a chart and a list of requests."""
 
 from __future__ import annotations
 
@@ -10,10 +10,10 @@ if TYPE_CHECKING:
 
 
 class EventKind(enum.Enum):
-    """What an event is."""
+    """The kind of an event: a request to Kafka, a dependency call, a process's start or end, or a runner's action."""
 
     FETCH = enum.auto()
-    """One that has returned records, or has a fault."""
+    """A fetch that has returned records, or at which a fault was injected. Any other fetch is an `OTHER_REQUEST`."""
     WRITE = enum.auto()
     CALL = enum.auto()
     COMMIT = enum.auto()
@@ -24,20 +24,23 @@ class EventKind(enum.Enum):
 
 
 class Event(NamedTuple):
-    """An event at a ``time`` in seconds since 1970. It has no part of a record, so it needs no redaction."""
+    """One event of a run. ``time`` is in seconds since 1970.
+
+    An event contains no data from a record, so it cannot contain a password and needs no redaction.
+    """
 
     time: float
     kind: EventKind
     text: str
     is_fault: bool = False
     point: Point | None = None
-    """That of a request to Kafka."""
+    """If the event is a request to Kafka, its API and its number, such as ``Produce#2``."""
     offset: int | None = None
-    """Its position among all requests of the run."""
+    """If the event is a request to Kafka, its index among all requests of the run. The index is not a Kafka offset."""
     error: str | None = None
     has_failed: bool = False
-    """Whether it has got an error or no response, or has aborted a transaction."""
+    """Whether the request or dependency call has got an error or no response, or has aborted a transaction."""
     loss: str = ""
-    """If it has committed a lost input, a predicate that says so."""
+    """If the request has committed a lost input, a phrase such as "commits past the lost record at …", else empty."""
     is_marked: bool = False
-    """Whether a chart explains it, even if it is neither a fault nor such a commit."""
+    """Whether the chart numbers and explains the event even if it is neither a fault nor the commit of a lost input."""

@@ -42,7 +42,10 @@ class Label(NamedTuple):
 
 
 def state_verdict(report: Report) -> Label:
-    """Return the verdict as a sentence. Its branches have the order of the command's exit codes."""
+    """Return the sentence with which a report begins, and which states the verdict on the whole trial.
+
+    The conditions are tested in the same order as for the exit code of every-fault, so that the two agree.
+    """
     subject = "The client" if report.record_count is None else "The application"
     if report.wrong:
         return Label(f"{subject} {_describe_wrong_cases(report)}.", Tone.BAD)
@@ -50,7 +53,8 @@ def state_verdict(report: Report) -> Label:
         return Label(f"{subject} fails by --fail-on, with {_name_risks(report.failing_risks)}.", Tone.BAD)
     if report.error is not None:
         return Label("There is no verdict.", Tone.BAD)
-    # A case that has lost records or stopped fails no job if that is a risk, but it is no pass either.
+    # If a loss or a stop counts only as a risk, its case does not fail the trial. But the headline does not count the
+    # case as passed either.
     doubtful = [result for result in report.results if _is_doubtful(result, report)]
     passed_count = sum(result.is_counted for result in report.results) - len(doubtful)
     sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}"
@@ -63,7 +67,11 @@ def state_verdict(report: Report) -> Label:
 
 
 def qualify_verdict(report: Report) -> Iterator[str]:
-    """Yield the sentences without which a reader would take the verdict on an application for more than it is."""
+    """Yield the sentences that follow the verdict on an application, and that state the limits of the verdict.
+
+    They mention an error, tolerated outcomes such as duplicates, cases that tested nothing or did not run, and
+    warnings. Without them, a reader could think that the trial proves more than it does.
+    """
     if report.error is not None:
         first_line, _, _ = report.error.partition("\n")
         yield f"Error: {first_line.rstrip('.:')}."
@@ -82,7 +90,10 @@ def qualify_verdict(report: Report) -> Iterator[str]:
 
 
 def label_result(result: Result, report: Report) -> Label:
-    """Return the result of an application's case. If it passes although it differs, that says why."""
+    """Return the label of an application's case in the list of cases, such as "ok" or "duplicated (allowed)".
+
+    If the case passes although its output differs from the baseline, the label gives the reason in parentheses.
+    """
     if not result.right:
         return Label(result.shown, Tone.BAD)
     if risks := [risk for risk in report.risks if result.name in risk.cases]:
@@ -97,7 +108,7 @@ def label_result(result: Result, report: Report) -> Label:
 
 
 def explain_case(result: Result) -> str:
-    """Return what an application's case has done, or was to do."""
+    """Return the description of a case's fault, with a note if the case tested nothing or did not take full effect."""
     if not result.is_counted:
         return f"not tested: {result.description}"
     if result.delivery is not None and not result.delivery.triggered:

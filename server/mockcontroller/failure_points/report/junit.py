@@ -39,7 +39,7 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=f"risk {risk.code}")
         ElementTree.SubElement(test_case, "failure", type=risk.code, message=risk.text)
     if report.error is not None:
-        # Without this, a CI server would show a run that proves nothing as passed.
+        # Without this error element, a CI server would show a trial that proves nothing as passed.
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
         ElementTree.SubElement(test_case, "error", message=report.error)
         suite.attrib.update(tests=str(case_count + 1), errors="1")
@@ -51,5 +51,5 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
 
 
 def _replace_unprintable(text: str) -> str:
-    """Replace each unprintable character except newline and tab. This covers all that XML does not allow."""
+    """Replace each unprintable character except newline and tab, which removes all characters that XML forbids."""
     return "".join(character if character.isprintable() or character in "\n\t" else "�" for character in text)

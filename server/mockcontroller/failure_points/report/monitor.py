@@ -1,4 +1,4 @@
-"""How the caller of a trial follows it while it runs."""
+"""The callbacks through which the code that starts a trial follows its progress."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ if TYPE_CHECKING:
 
 
 class Progress(NamedTuple):
-    """The numbers of finished, of all and of failed cases."""
+    """The progress of a trial: how many cases are ``done``, their ``total`` number, and how many were ``wrong``."""
 
     done: int
     total: int
@@ -18,16 +18,22 @@ class Progress(NamedTuple):
 
 
 class Monitor:
-    """Gets the events of one trial, whose results are not yet redacted. This base class shows none of them."""
+    """Receives notifications while a trial runs. This base class shows nothing, and a subclass may display them.
+
+    The results that a monitor receives are not yet redacted, so they may contain passwords.
+    """
 
     def __init__(self, on_progress: Callable[[Progress], None] = lambda _: None) -> None:
         self.on_progress = on_progress
         """Called before the first case, and after each."""
         self.build_report: Callable[[], Report] | None = None
-        """Returns the results so far, also after a cancellation. The trial sets it once it has chosen its cases."""
+        """A function that builds a report of the results so far, and that also works after the trial was cancelled.
+
+        The attribute is ``None`` until the trial has chosen its cases.
+        """
 
     def show_stage(self, text: str) -> None:
-        """Show what precedes the first case."""
+        """Show a stage of the trial that comes before the first case, such as "starting Kafka"."""
 
     def show_wrong_run(self, result: Result) -> None:
         """Show the first wrong run of a case, before its repetitions."""

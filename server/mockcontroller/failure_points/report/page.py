@@ -20,7 +20,7 @@ _STYLE = Path(__file__).parent / "html" / "report.css"
 
 
 def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
-    """Write the report. ``commands`` has the command that reproduces each case, by its name."""
+    """Write the HTML report. ``commands`` maps the name of each case to the command that reproduces the case."""
     verdict = state_verdict(report)
     render_report = render_admin_report if report.record_count is None else render_application_report
     text = f"""<!doctype html>

@@ -40,19 +40,27 @@ _REQUEST_FIELD = re.compile(
 )
 _NEVER_MATCHES = "(?!)"
 _MIN_DISTINCTIVE_LENGTH = 8
-"""A shorter password is hidden only where it stands alone, because it may be part of ordinary words."""
+"""The length from which a password is hidden wherever it occurs.
+
+A shorter password is hidden only where it is a whole word, because it may also occur inside ordinary words.
+"""
 
 
 class Redactor:
-    """Hides the passwords in the mock's options and settings, and those that the client's command names as such.
+    """Hides passwords in the texts of a report.
 
-    If the report ``has_requests`` of HTTP, their secrets are known only by their names.
+    The passwords are taken from the mock's options and settings, and from the arguments of ``command`` whose names
+    indicate a secret, such as ``--password``.
+
+    ``has_requests`` means that the report may quote HTTP requests. The secrets in these requests are not known in
+    advance, so the value of each field with a name such as ``token`` is hidden.
     """
 
     def __init__(self, options: Mapping[str, Any], command: Sequence[str] = (), *, has_requests: bool = False) -> None:
         self._has_requests = has_requests
         secrets = {*_find_secrets_in_options(options), *_find_secrets_in_arguments(command)}
-        # An error indents and shortens the output that it quotes, so each line of a key must match by itself.
+        # An error message indents and shortens the output that it quotes. So each line of a secret with several lines,
+        # such as a private key, must match by itself.
         secrets |= {line.strip() for secret in secrets for line in secret.splitlines()}
         secrets.discard("")
         # Longest first, since one secret may begin with another.

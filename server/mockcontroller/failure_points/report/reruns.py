@@ -27,7 +27,7 @@ class Rerun(NamedTuple):
 
     shell_text: str
     advice: str = ""
-    """What to do with the text, if that is not a whole command."""
+    """How to use ``shell_text`` if it has only options and is not a whole command. Otherwise the advice is empty."""
 
     def list_lines(self) -> list[str]:
         """Return the lines for a plain-text report. The shell text stands alone, so that it is easy to copy."""
@@ -35,12 +35,16 @@ class Rerun(NamedTuple):
 
 
 def describe_rerun(report: Report, result: Result, command: str, encoding: str = "utf-8") -> Rerun:
-    """Return what a report prints for the ``command`` that reproduces a case."""
+    """Return the text that tells the reader how to run a case again. ``command`` is the whole command for that case.
+
+    If the trial of an application has a ``--setup``, only the options that select the case are returned.
+    """
     if command != (report.commands or {}).get(result.name):
         # The caller of Report.print_to has written this command, which may use any syntax of a shell.
         return Rerun(command)
     if report.has_application_setup:
-        # A setup may reset a database that only the environment names. In another shell, that is another database.
+        # A setup may reset a database whose address comes from an environment variable. Pasted into another shell, the
+        # whole command could reset a different database. So only the options that select the case are printed.
         return Rerun(quote_command(list_case_arguments(result), encoding), advice=_OWN_COMMAND_ADVICE)
     if is_printable(command, encoding):
         return Rerun(command)

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.report.events import Event
 
 WIDE = 1000
-"""The width outside a terminal, so that nothing is truncated."""
+"""The console width in columns when the output is not a terminal. The width is large, so that nothing is truncated."""
 MAX_SHOWN_ITEMS = 3
 
 OFFLINE = "offline"
@@ -31,7 +31,11 @@ OFFLINE_MEANING = "the fault left a partition that the client uses without a rep
 
 
 class Delivery(NamedTuple):
-    """The details of a run with real brokers. The first three fields count records, also after a failure or hang."""
+    """The details of one run of an application on real brokers.
+
+    ``lost``, ``duplicated`` and ``unexpected`` are numbers of records. They are counted even if the application has
+    failed or hung.
+    """
 
     lost: int
     duplicated: int
@@ -43,35 +47,38 @@ class Delivery(NamedTuple):
     timeline: Sequence[str]
     """Lines that describe the requests around the fault."""
     cause: str
-    """The usual cause of the outcome and its remedy, or nothing for a correct run."""
+    """The most common cause of the wrong outcome, with its remedy. The text is empty for a correct run."""
     reordered: int = 0
     """With ``--ordered``, the number of keys whose order has changed."""
     diverted: int = 0
     """The number of missing records that are in another topic, and so are not lost."""
     triggered: bool = True
-    """Whether all faults took effect. A wrong run counts even if they did not."""
+    """Whether all faults of the case took effect. A wrong run counts as wrong even if some fault did not."""
     ended_early: bool = False
     """Whether the application left input unread, and so ran once more without faults."""
     stalled: bool = False
     """Whether a service stayed alive without progress, and so was restarted."""
     fates: Mapping[str, int] | None = None
-    """The number of inputs with each fate. After a failure or hang, they have none yet."""
+    """The number of inputs with each fate, or ``None`` after a failure or hang, when the fates are still open."""
     lost_inputs: Sequence[NamedInput] = ()
     obstacle: str | None = None
-    """Why a situation does not count. It is then not repeated."""
+    """Why a situation (a case that changes how the input arrives) could not be judged. Such a case is not repeated."""
     rules: Mapping[str, int] | None = None
-    """For each rule by which a missing record does not make the case wrong, the number of records that it covers."""
+    """By the name of a rule, the number of missing records that the rule has excused from making the case wrong."""
 
 
 class Result(NamedTuple):
     """The result of a case.
 
-    The fields about one run describe the first incorrect run, or with real brokers the worst. Without one, a run that
-    `is_counted` is preferred.
+    A case may run several times. The fields that describe a single run, such as ``exit`` and ``output``, are taken from
+    the first incorrect run, or with real brokers from the worst run. If no run was incorrect, a run for which
+    `is_counted` is true is preferred.
 
-    In JSON, an offline case keeps its outcome, is ``right``, and lists the partitions under ``offline``. A difference
-    names each field, but omits string values, which may be secret. With real brokers, JSON has the fields of
-    `Delivery` under ``delivery``, and the difference as its ``examples``.
+    A case is *offline* if its fault left a partition that the client uses without a replica. In JSON, such a case keeps
+    its outcome, is ``right``, and lists the partitions under ``offline``.
+
+    The lines of ``difference`` name each field that differs, but omit string values, which may be secret. With real
+    brokers, JSON has the fields of `Delivery` under ``delivery``, and ``difference`` under ``delivery.examples``.
     """
 
     case: Case
@@ -79,7 +86,10 @@ class Result(NamedTuple):
     wrong: int
     """The number of runs in which the client behaved incorrectly."""
     tries: int
-    """The number of runs that were wrong or in which all faults triggered, or of all runs if there is no such run."""
+    """The number of runs that count, because they were wrong or all their faults triggered.
+
+    If no run counts, the value is the number of all runs.
+    """
     exit: int | None
     """The client's exit code, or ``None`` if it timed out."""
     output: str
@@ -94,15 +104,15 @@ class Result(NamedTuple):
     delivery: Delivery | None = None
     """The details of a run with real brokers."""
     stale_count: int = 0
-    """The number of stale responses."""
+    """The number of responses in which a broker returned outdated metadata because of the fault ``stale-read``."""
     description: str = ""
     """With real brokers, what the case does, in plain words."""
     events: Sequence[Event] = ()
-    """With real brokers, what the HTML report shows of the run. Their form is internal."""
+    """With real brokers, the events of the run that the HTML report shows. The type of an event is not a public API."""
 
     @property
     def is_counted(self) -> bool:
-        """Whether the case says anything about the client."""
+        """Whether the case has tested the client. A case that is ``not-met`` or offline has not."""
         return self.outcome is not Outcome.NOT_MET and not self.offline
 
     @property
@@ -119,7 +129,7 @@ class Result(NamedTuple):
 
     @property
     def shown(self) -> str:
-        """The text of its cell."""
+        """The short text for this result in a report, such as ``ok``, or ``lost 2/3`` if 2 of 3 runs were wrong."""
         if self.offline:
             return OFFLINE
         if self.wrong:
@@ -143,14 +153,14 @@ class Result(NamedTuple):
 
     @property
     def timeline_lines(self) -> list[str]:
-        """The first part of the `explanation`."""
+        """With real brokers, the lines that list the requests around the fault. They begin the `explanation`."""
         if self.delivery is None:
             return []
         return ["requests around the fault:", *(f"  {line}" for line in self.delivery.timeline)]
 
     @property
     def cause_lines(self) -> list[str]:
-        """The second part of the `explanation`, which only a wrong case has."""
+        """With real brokers, the line with the most common cause of a wrong case. The line ends the `explanation`."""
         return [f"usual cause: {self.delivery.cause}"] if self.delivery is not None and self.delivery.cause else []
 
     def as_json(self) -> dict[str, Any]:
@@ -200,22 +210,32 @@ class Report(NamedTuple):
     warnings: Sequence[str] = ()
     """Sentences about what the cases do not show."""
     error: str | None = None
-    """Why the run is no proof: it was interrupted, or with real brokers no fault triggered or the cluster failed."""
-    commands: Mapping[str, str] | None = None
-    """The command that reproduces each case, by its name. There is none if the client is a function.
+    """Why the trial has no valid verdict, or ``None`` if it has one.
 
-    It includes any ``--setup``, so run it only in the environment of the trial.
+    The trial was interrupted, or with real brokers no fault triggered or the cluster failed.
+    """
+    commands: Mapping[str, str] | None = None
+    """By the name of each case, the command that reproduces the case, or ``None`` if the client is a function.
+
+    A command includes any ``--setup``, which may reset a database. So run it only in the environment of the trial.
     """
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""
     advisories: Sequence[Result] = ()
-    """The default cases of ``stale-read``. They are not among ``results``, and a failure is only a warning."""
+    """The results of the ``stale-read`` cases that run by default. A failure in one of these is only a warning.
+
+    These cases are not among ``results``.
+    """
     not_run: Sequence[str] = ()
     """The names of the cases that have no result, since the trial has ended early."""
     risks: Sequence[Risk] = ()
-    """With real brokers, what can be a loss, and only the user can judge."""
+    """With real brokers, the observations that may be losses, and that only the user can judge."""
     has_application_setup: bool = False
-    """With real brokers, whether the trial has a setup. The reports then print only the options that select a case."""
+    """With real brokers, whether the trial has a ``--setup`` command.
+
+    To reproduce a case, the reports then print only the options that select the case instead of a whole command. In
+    another shell, the setup could reset a different database.
+    """
 
     @property
     def judged(self) -> list[str]:
@@ -241,7 +261,7 @@ class Report(NamedTuple):
 
     @property
     def other_warnings(self) -> list[str]:
-        """The warnings that are no risks."""
+        """The entries of ``warnings`` that do not repeat the message of a risk."""
         messages = {risk.message for risk in self.risks}
         return [warning for warning in self.warnings if warning not in messages]
 
@@ -293,7 +313,7 @@ class Report(NamedTuple):
         return text.getvalue()
 
     def print_to(self, console: Console, commands: Mapping[str, str] | None = None) -> None:
-        """Print the text report. ``commands`` reproduce each case, by its name."""
+        """Print the text report. ``commands`` maps the name of each case to the command that reproduces the case."""
         from mockcontroller.failure_points.report.text import print_report
 
         print_report(self, console, commands or self.commands or {})

@@ -11,7 +11,11 @@ from collections.abc import Iterable
 
 _NAMED_ESCAPES = {"\\": r"\\", "\t": r"\t", "\n": r"\n", "\r": r"\r"}
 _SHELL_CHARACTERS = "'!"
-"""A quote would end the operand of printf. Within double quotes, an interactive shell may expand ! from its history."""
+"""The printable characters that must be escaped too.
+
+A single quote would end the operand of printf. Within double quotes, an interactive shell may expand ! from its
+history.
+"""
 
 
 def quote_command(arguments: Iterable[str], encoding: str = "utf-8") -> str:

@@ -1,6 +1,7 @@
-"""The text report. An admin client gets each fault at each request, so its cases fill a table.
+"""Prints the text report.
 
-An application gets only a few of those, so its cases are a list.
+An admin client gets each fault at each request, so its cases are shown as a table of requests and faults. An
+application gets only a few of these combinations, so its cases are shown as a list.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ _STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUT
 
 
 def print_report(report: Report, console: Console, commands: Mapping[str, str]) -> None:
-    """Print a report. ``commands`` reproduce each case, by its name."""
+    """Print a report. ``commands`` maps the name of each case to the command that reproduces the case."""
     reruns = {
         result.name: describe_rerun(report, result, commands[result.name], console.encoding)
         for result in report.wrong
@@ -69,7 +70,7 @@ def _list_application_lines(report: Report, reruns: Mapping[str, Rerun], width: 
         yield from _list_case_lines(result, reruns)
     for risk in report.risks:
         yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
-    # The wrong cases are described above, so a list of those alone would say nothing new.
+    # The wrong cases are described above, so the list of cases is printed only if some case is not wrong.
     if len(report.results) > len(report.wrong):
         yield Text()
         yield from _list_cases(report, width)
@@ -80,7 +81,11 @@ def _list_application_lines(report: Report, reruns: Mapping[str, Rerun], width: 
 
 
 def _list_coverage_lines(report: Report) -> list[str]:
-    """Return what a verdict covers. After a wrong case, that would only push the loss off the screen."""
+    """Return the lines that say what the trial has judged, and what it has not tried.
+
+    If a case is wrong, a single line refers to the other report formats instead, since a long list would push the loss
+    off the screen.
+    """
     if report.coverage is None:
         return []
     if report.wrong:
@@ -107,7 +112,10 @@ def _list_case_lines(result: Result, reruns: Mapping[str, Rerun]) -> Iterator[Te
 
 
 def _list_cases(report: Report, width: int) -> Iterator[Text]:
-    """Yield a line for each case, or two if they do not fit, so that its name can be copied."""
+    """Yield a line for each case, with its result, its description and its name.
+
+    If the lines do not fit into ``width``, each name gets a second line, so that it stays whole and can be copied.
+    """
     labels = [label_result(result, report) for result in report.results]
     label_width = max(len(label.text) for label in labels) + _GAP
     text_width = max(len(explain_case(result)) for result in report.results) + _GAP

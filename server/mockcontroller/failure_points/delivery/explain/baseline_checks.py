@@ -1,4 +1,7 @@
-"""Raises `BaselineFailedError` if the runs without faults are no reference, and says what to change."""
+"""Checks that the two runs without faults can serve as the reference for the cases.
+
+If the runs cannot, a check raises `BaselineFailedError` with a message that tells the user what to change.
+"""
 
 from __future__ import annotations
 
@@ -29,12 +32,16 @@ if TYPE_CHECKING:
 
 
 def check_baseline(baseline: Baseline) -> None:
-    """Check that both runs have an output, and the same one."""
+    """Raise `BaselineFailedError` unless both runs without faults have an output, and the same one.
+
+    The output must also allow the comparison that the options ask for. For example, ``--ordered`` needs keys.
+    """
     settings = baseline.settings
     first = baseline.first.outputs
     second = baseline.second.outputs
     empty_sources = [source for source in first if not first[source] and not second[source]]
-    # One of several topics may be for errors. But empty lines mean that the command looks in the wrong place.
+    # One of several output topics may be empty, since it may be a topic for errors. But if there are no lines to
+    # compare, the command that should print them looks in the wrong place.
     if LINES in empty_sources or len(empty_sources) == len(first):
         raise BaselineFailedError(_explain_missing_output(baseline, empty_sources))
     topics = baseline.outputs.keyed_sources
@@ -65,7 +72,8 @@ def _check_agreement(baseline: Baseline) -> None:
         comparison = second.compare(source)
         if comparison.is_equal:
             continue
-        # The two runs may have left different inputs to a later batch.
+        # The two runs may differ only in which inputs they have left in an incomplete last batch. The full comparison
+        # allows for such inputs.
         findings = compare_with_baseline(baseline.second, baseline)
         if any(findings.difference):
             raise BaselineFailedError(_explain_difference(baseline, source, comparison, findings))

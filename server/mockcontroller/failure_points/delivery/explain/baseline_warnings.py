@@ -1,4 +1,4 @@
-"""Warns of the losses that the cases can miss, as far as a run without faults shows them."""
+"""Warns of losses that the cases would not detect, as far as the runs without faults reveal such gaps."""
 
 from __future__ import annotations
 
@@ -21,12 +21,16 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 _MIN_VISIBLE_SHARE = 0.25
-"""If less of the input shows in the output, most lost input records would change nothing there."""
+"""The fraction of the input that must be visible in the output. Below it, most lost inputs would go unnoticed."""
 _SEARCHED_INPUT_COUNT = 100
 
 
 def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] = ()) -> Iterator[str]:
-    """Yield a sentence for each warning. Some case has got records from the ``fetched_topics``."""
+    """Yield a sentence for each warning that follows from the runs without faults.
+
+    ``fetched_topics`` are the topics from which the application has got records in any run of the trial. These topics
+    get no warning that they are empty or missing.
+    """
     account = baseline.first
     # Both runs have the same output, but a write may fail in only one.
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
@@ -75,7 +79,11 @@ def _warn_of_writes(account: Account) -> Iterator[str]:
 
 
 def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
-    """Warn if offsets are committed only after all output, as by an auto-commit whose interval outlasts the input."""
+    """Warn if the application commits offsets only after it has written all its output.
+
+    An auto-commit does that if its interval is longer than the input takes to process. The cases can then miss a commit
+    that would come too early in production.
+    """
     apis = [request.api for request in ledger.requests]
     if "OffsetCommit" not in apis:
         return
@@ -107,7 +115,10 @@ def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
 
 
 def _warn_of_equal_keys(baseline: Baseline) -> Iterator[str]:
-    """Warn of a separator that also occurs in records without a key, as a colon does in JSON."""
+    """Warn if ``--key-separator`` has given all input records the same key.
+
+    The lines of ``--input`` then probably have no keys, and contain the separator by chance, as JSON contains a colon.
+    """
     records = baseline.first.ledger.input_records
     keys = {record.entry.key for record in records}
     if baseline.settings.key_separator is not None and len(records) > 1 and len(keys) == 1:
@@ -168,7 +179,7 @@ def _hardly_depends_on_input(account: Account) -> bool:
         return True
     if not account.ledger.outputs.is_printed or len(account.output) % len(inputs) == 0:
         return False
-    # A banner may be long, but it does not quote the input.
+    # A long startup banner can have enough lines to pass for output. So check that the lines quote the input.
     lines = ValueSearch(account.output)
     searched = inputs[:_SEARCHED_INPUT_COUNT]
     visible_count = sum(lines.contains(entry.value) or lines.contains(entry.key) for entry in searched)
@@ -178,7 +189,7 @@ def _hardly_depends_on_input(account: Account) -> bool:
 def _warn_of_missing_input(ledger: Ledger, fetched_topics: Collection[str]) -> Iterator[str]:
     read_topics = set(ledger.fetched).difference(ledger.input_topics, ledger.outputs.topics, ledger.other_topics)
     empty_topics = {topic for topic in read_topics & ledger.logs.keys() if not ledger.logs[topic].entries}
-    # A topic that it has written and then deleted is missing too.
+    # A topic that the application has written and then deleted is missing too, but is not an input.
     missing_topics = set(ledger.missing_topics).difference(ledger.other_topics)
     untried_topics = (empty_topics | missing_topics).difference(fetched_topics)
     topics = sorted(topic for topic in untried_topics if not is_state_topic(topic))

@@ -1,4 +1,4 @@
-"""Turns the remarks on all runs into warnings, of which each case has at most one."""
+"""Merges the remarks on all runs into the warnings of the report. Each case appears in at most one warning."""
 
 from __future__ import annotations
 
@@ -15,20 +15,26 @@ if TYPE_CHECKING:
 
 
 class CaseWarnings:
-    """The remarks of one trial. Of several with the same text, a case keeps the first."""
+    """Collects the remarks on all runs of one trial, by case.
+
+    If the runs of a case have several remarks with the same text, only the first of these remarks is kept.
+    """
 
     def __init__(self) -> None:
         self._usual: dict[str, Remark] = {}
         self._by_case: dict[str, dict[str, Remark]] = defaultdict(dict)
 
     def add(self, case: Case, remarks: Sequence[Remark]) -> None:
-        """Add the remarks on a run, which has an empty ``case`` if it had no fault."""
+        """Add the remarks on one run. ``case`` is empty for a run without faults."""
         for remark in remarks:
             known = self._by_case[format_case(case)] if case else self._usual
             known.setdefault(remark.text, remark)
 
     def describe(self) -> Iterator[str]:
-        """Yield the warnings. A remark that holds without any fault is given once, and for no case."""
+        """Yield the warnings. Cases with the same remarks share one warning.
+
+        A remark that a run without faults also has is reported once for that run, and is not repeated for any case.
+        """
         for remark in self._usual.values():
             yield f"a run without faults: {_format_remark(remark)}"
         names_by_texts = defaultdict(list)

@@ -1,4 +1,7 @@
-"""The usual cause of each wrong outcome, with its remedy. That of a loss follows from the history of its input."""
+"""Names the most common cause of each wrong outcome, with its remedy.
+
+The cause of a loss is derived from the history of the lost input: when it was fetched, written and committed.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +37,7 @@ _GENERAL_CAUSES = {
 
 
 def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
-    """Return the usual cause of a wrong outcome."""
+    """Return a sentence with the most common cause of the run's wrong outcome, and with the remedy."""
     outcome, findings = verdict.outcome, verdict.findings
     ledger = verdict.account.ledger.before_rerun or verdict.account.ledger
     if findings.unstored:
@@ -68,7 +71,11 @@ def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
 
 
 def _has_overtaken_first_batch(ledger: Ledger) -> bool:
-    """Whether a batch was rejected since its producer's first stored one in that partition has a higher sequence."""
+    """Whether a broker rejected a batch because a later batch of the same producer had overtaken it (KAFKA-15591).
+
+    In that situation, the producer's first stored batch in the partition has a higher sequence number than the rejected
+    batch, which gets OUT_OF_ORDER_SEQUENCE_NUMBER.
+    """
     first_sequences: dict[object, int] = {}
     for write in ledger.writes:
         if write.producer is None or not write.entries:

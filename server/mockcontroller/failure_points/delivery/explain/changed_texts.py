@@ -1,4 +1,7 @@
-"""Shows how a record has changed, and suggests ``--compare id`` where that option would pass the change."""
+"""Describes how an output record differs from the same record in the baseline.
+
+The module also decides when to suggest ``--compare id``, which compares only ids and so accepts such a change.
+"""
 
 from __future__ import annotations
 
@@ -26,18 +29,22 @@ _UP_TO_LAST_FIELD = re.compile(r".*[,{]", re.DOTALL)
 
 
 def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_without_faults: bool = False) -> bool:
-    """Return whether a run has unexpected records, all of which ``--compare id`` would rightly ignore."""
+    """Return whether a run has unexpected records, and ``--compare id`` would be right to ignore all of them.
+
+    ``is_without_faults`` is true if the run is the second run of the baseline.
+    """
     if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False
     has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
-    # A changed number may be the only trace of an input whose id reaches no output, as in a customer's total.
+    # If the id of an input reaches no output, a changed number, such as a customer's total, may be the only sign that
+    # this input was lost.
     if has_input_without_output and any(change.has_id for change in findings.changes) and not is_without_faults:
         return False
     return not baseline.settings.ordered and not baseline.list_untraced_outputs()
 
 
 def describe_changes(findings: Findings) -> Iterator[str]:
-    """Yield a line with both texts for each of the first changed records."""
+    """Yield a line for each of the first changed records, with its text in this run and its text in the baseline."""
     yield from map(_describe_change, findings.changes[:_MAX_CHANGES])
 
 
@@ -50,9 +57,10 @@ def _describe_change(change: Change) -> str:
 
 
 def _find_excerpt_start(common: str) -> int:
-    """Return where an excerpt of two long texts begins, so that it shows their first difference.
+    """Return the index at which to start quoting two long texts, so that the excerpts show their first difference.
 
-    The excerpt keeps the name of a field with its value, since a report hides a password by that name.
+    ``common`` is the prefix that both texts share. An excerpt starts at the beginning of a field and never between its
+    name and its value, because the report recognizes and hides a password by the name of the field.
     """
     if len(common) <= _MAX_COMMON_LENGTH:
         return 0

@@ -1,4 +1,7 @@
-"""The missing records that a rule covers, as a report needs them."""
+"""Groups the missing records of a run by the rule that covers them, for use in the report.
+
+A rule of `verdict.rules` *covers* a missing record if it gives a reason why the record does not make the case wrong.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Sighting(NamedTuple):
-    """The records that one rule covers in one run."""
+    """The missing records of one run that one rule covers, which means that they do not make the case wrong."""
 
     case_name: str
     rule: Rule
@@ -25,22 +28,22 @@ class Sighting(NamedTuple):
 
     @property
     def inputs(self) -> list[Input]:
-        """The inputs of those records, as far as a link shows them."""
+        """The inputs from which the missing records result. An input that no link identifies is left out."""
         return list(dict.fromkeys(origin for record in self.records for origin in record.origins))
 
     def count_texts(self) -> Counter[str]:
-        """Return how often each text is missing."""
+        """Return the compared text of each missing record, with the number of times that this text is missing."""
         return Counter(self.ledger.outputs.label(*place) for place in count_missing(self.records).elements())
 
 
 def list_sightings(case_name: str, verdict: Verdict) -> Iterator[Sighting]:
-    """Yield a sighting for each rule that has applied in a run."""
+    """Yield a `Sighting` for each rule that has covered at least one missing record of the run."""
     fates = verdict.findings.fates
     for rule in fates.list_rules():
         yield Sighting(case_name, rule, fates.select_covered(rule), verdict.account.ledger)
 
 
 def cite_rules(rules: Iterable[Rule]) -> str:
-    """Return a phrase to append to a sentence, with the names of the rules if there are any."""
+    """Return the names of the rules in parentheses, to append to a sentence. Without rules, return an empty string."""
     names = list(dict.fromkeys(rule.name for rule in rules))
     return f" ({format_names('rule', names)})" if names else ""

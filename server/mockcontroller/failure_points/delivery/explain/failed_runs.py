@@ -1,4 +1,7 @@
-"""Explains why a run without faults has failed. The first line has what was observed, and hints follow the output."""
+"""Builds the error message for a run without faults that has failed.
+
+The message begins with what was observed. The application's output follows, and then hints on what to change.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,10 @@ _CONNECTION_PROBLEM = re.compile(r"connect|broker|resolv|timed? ?out|\b(?:ssl|tl
 
 
 def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
-    """Raise `BaselineFailedError` unless a run without faults has succeeded at the brokers, which have that address."""
+    """Raise `BaselineFailedError` unless a run without faults has succeeded, and has used the brokers and dependencies.
+
+    ``address`` is the address of the brokers. The error quotes it if the application has sent no request to them.
+    """
     result = ledger.result
     if not result.exit:
         _check_caller(ledger)
@@ -41,7 +47,8 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
     else:
         cause = f"it {describe_exit(result)}{observations}"
     advice = advise_on_responses(ledger)
-    # A service that reads nothing before it gets a real response has nothing wrong with its input or its addresses.
+    # A service may read no input until its API gives it a real response. Its input and its addresses are then not the
+    # problem, so the hints on them are left out.
     if not advice or ledger.fetched_inputs:
         advice += [*([] if ledger.stop is None or not ledger.stop.remedy else [ledger.stop.remedy]), *unused]
     facts = [*(describe_progress(ledger) if result.exit is None else ()), *describe_responses(ledger)]
@@ -50,7 +57,11 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
 
 
 def advise_on_responses(ledger: Ledger) -> list[str]:
-    """Return a hint if the application has read from the stand-in for an API, or TARGET has rejected its requests."""
+    """Return a hint if the responses of ``--output-http`` may have kept the application from working.
+
+    There are two such situations. The application has sent GET or HEAD to the runner's stand-in for the API, which has
+    no real data. Or the user's own API, the TARGET of ``LISTEN=TARGET``, has accepted none of the requests.
+    """
     stand_ins = [log for log in ledger.call_logs if log.dependency.target is None]
     if any(route.startswith(("GET", "HEAD")) for log in stand_ins for route, _ in log.statuses):
         return ["if it needs real responses, run a fake of that API, and give --output-http LISTEN=TARGET"]
@@ -89,7 +100,11 @@ def _describe_unused_dependencies(ledger: Ledger) -> Iterator[str]:
 
 
 def describe_input(ledger: Ledger, settings: DeliverySettings) -> str:
-    """Return a phrase to append, on what the runner has not provided as production would."""
+    """Return a phrase on how the run's input may differ from production, to append to an error message.
+
+    The phrase names the missing topics that the application has asked for, and the default input if the application has
+    fetched it. If neither applies, the result is empty.
+    """
     phrases = []
     if ledger.missing_topics:
         phrases.append(f"asking for the missing {format_names('topic', sorted(ledger.missing_topics))}")
@@ -110,7 +125,7 @@ def advise_on_input(ledger: Ledger, settings: DeliverySettings) -> Iterator[str]
 
 
 def describe_default_input(ledger: Ledger, settings: DeliverySettings) -> str | None:
-    """Return a phrase for the default input, if the application has fetched that."""
+    """Return a phrase such as "the numbers 1 to 20" if the application has fetched the default input, or else None."""
     if settings.input is not None or not any(ledger.fetched.get(topic) for topic in ledger.input_topics):
         return None
     return f"the numbers 1 to {NUMBERED_COUNT * len(ledger.input_topics)}"
@@ -130,7 +145,8 @@ def _explain_missing_connection(ledger: Ledger, address: str) -> str:
     if result.exit == 0:
         cause += f" to {address}, so it may have used another cluster, or left its work to a background process"
         return format_failure(cause, result, [address_advice])
-    # Most failed starts have nothing to do with the address, such as that of a missing module.
+    # Most failures at startup, such as a missing module, have nothing to do with the address of the brokers. So the
+    # hint on the address is given only if the output mentions a connection problem.
     if any(map(_CONNECTION_PROBLEM.search, last_lines(result.output))):
         return format_failure(f"{cause} to {address}", result, [address_advice])
     return format_failure(cause, result)

@@ -1,6 +1,7 @@
-"""Tells what happened to a lost input, from the order of its fetches, its writes and its commit.
+"""Explains how an input was lost, from the order of its fetches, its writes and its commit.
 
-The name of the fault plays no part, since one fault exposes different mistakes in different applications.
+The explanation does not depend on which fault was injected, because the same fault exposes different mistakes in
+different applications.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.judge import Verdict
 
 _SAMPLE_SIZE = 50
-"""The lost inputs whose histories are compared. Each takes a search of the run."""
+"""The maximum number of lost inputs whose histories are traced, since each one needs a search through the whole run."""
 _MIN_RETRY_S = 2.0
 
 
@@ -34,7 +35,7 @@ class HistoryKind(enum.Enum):
 
 
 class History(NamedTuple):
-    """What the run shows about a lost input, and the advice that follows from that."""
+    """How one input was lost: the ``fact`` that the run shows, and the ``advice`` that follows from this fact."""
 
     kind: HistoryKind
     fact: str
@@ -42,14 +43,15 @@ class History(NamedTuple):
 
 
 def find_common_history(verdict: Verdict, baseline: Baseline) -> History | None:
-    """Return the history that most of the lost inputs share, or ``None`` if no lost record can be traced."""
+    """Return the most frequent history among the lost inputs, or ``None`` if no lost record has a known input."""
     fates = verdict.findings.fates
     lost = [record for record in fates.select_missing(Fate.LOST) if len(record.origins) == 1]
     if not lost or not verdict.account.ledger.fetches:
         return None
     tracer = _Tracer(ComparedRun(verdict.account, baseline))
     histories = [tracer.trace(record.origins[0], record.source) for record in lost[:_SAMPLE_SIZE]]
-    # After one failed write, a client may reject the further ones by itself, so that the runner never sees them.
+    # Prefer the histories that have an explanation. After one failed write, a Kafka client may reject further writes
+    # without sending them, so the runner cannot see why their inputs were lost.
     histories = [history for history in histories if history.kind is not HistoryKind.UNKNOWN] or histories
     ((kind, _),) = Counter(history.kind for history in histories).most_common(1)
     return next(history for history in histories if history.kind is kind)
@@ -73,7 +75,7 @@ class _Tracer:
                     self._writes[write.topic, origin].append((write, entry))
 
     def trace(self, origin: Input, source: str) -> History:
-        """Return the history of an input whose record is missing in an output."""
+        """Return the history of the input ``origin``, whose record is missing from the output ``source``."""
         record = self._find_last_stage(origin, source)
         commit = self._ledger.find_commit_request(record)
         fetches = [
@@ -117,8 +119,14 @@ class _Tracer:
         return History(HistoryKind.UNKNOWN, fact, advice)
 
     def _find_last_stage(self, origin: Input, source: str) -> Input:
-        """Return the input, or else its record in a topic between two stages, since the first stage has not lost it."""
-        # A restart also fetches a changelog, but commits nothing there.
+        """Return the record that the last stage of the application had to process for the input ``origin``.
+
+        An application with several stages writes to an intermediate topic, and consumes that topic again. If such a
+        write for the input was acknowledged, the earlier stage has not lost the input, so the latest such record is
+        returned. Otherwise the input itself is returned.
+        """
+        # Only a topic with commits counts as an intermediate topic. A restarted application also fetches its changelog
+        # topic, but commits nothing there.
         consumed_topics = {commit.topic for commit in self._ledger.commits}
         stages = [
             (write.time, Input(topic, entry))
@@ -216,7 +224,10 @@ class _Tracer:
         return None if index is None else self._ledger.attempts[index]
 
     def _was_interrupted(self, index: int | None) -> bool:
-        """Return whether a process was killed, stopped by a deployment, or has failed. A second instance always is."""
+        """Return whether the attempt with this index was killed, was stopped by a deployment, or exited with an error.
+
+        The index ``None`` stands for the second instance of a service, which always counts as interrupted.
+        """
         attempt = self._find_attempt(index)
         if attempt is None:
             return True

@@ -19,18 +19,21 @@ if TYPE_CHECKING:
 
 MAX_NAMED_CASES = 3
 MAX_NAMED_INPUTS = 4
-"""The limit for text."""
+"""The maximum number of inputs that one message of the text report names."""
 MAX_LISTED_INPUTS = 1000
-"""The limit for JSON."""
+"""The maximum number of inputs in one list of the JSON report."""
 
 
 def describe_record(record: Input) -> str:
-    """Return its value and its place."""
+    """Return the quoted value of an input, followed in parentheses by its topic, partition, offset and key.
+
+    For an incoming call of ``--input-command``, the parentheses say whether the service has accepted the call.
+    """
     return f"{_quote(record.entry.value)} ({_describe_place(record)})"
 
 
 def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
-    """Yield a line for each of the first lost inputs, with its id and its commit."""
+    """Yield a line for each of the first lost inputs, with its position, its id and the request that committed it."""
     certain = _collect_certain_losses(fates)
     ids = {record.origin: min(record.ids) for record in fates.select_missing(Fate.LOST) if record.origin is not None}
     lost = fates.select_inputs(Fate.LOST)
@@ -47,13 +50,21 @@ def describe_lost_inputs(fates: Fates, ledger: Ledger) -> Iterator[str]:
 
 
 def _describe_id(record: Input, text: str | None) -> list[str]:
-    """Return a phrase for an id, since the example of a long record may end before it. A whole field needs none."""
+    """Return a list with a phrase that quotes the id ``text`` of an input, or an empty list if none is needed.
+
+    The id is quoted separately because the report shortens a long record, and may cut off the id. No phrase is needed
+    if the id is unknown, or is the whole key or the whole value.
+    """
     fields = [decode_text(data or b"") for data in (record.entry.key, record.entry.value)]
     return [] if text is None or text in fields else [f"id {shorten(quote_text(text))}"]
 
 
 def describe_lossy_commits(fates: Fates, ledger: Ledger) -> dict[Point, str]:
-    """Return a predicate for each commit that has passed one of the listed lost inputs."""
+    """Return a description of each commit request that has moved the offset past a lost input.
+
+    A description is a sentence without its subject, as in "commits past the lost record at orders-0 offset 7". Only the
+    first `MAX_LISTED_INPUTS` lost inputs are considered.
+    """
     certain = _collect_certain_losses(fates)
     lost = fates.select_inputs(Fate.LOST)
     records_by_commit = defaultdict(list)
@@ -74,7 +85,7 @@ def _collect_certain_losses(fates: Fates) -> set[Input]:
 
 
 def name_input(record: Input, ledger: Ledger) -> NamedInput:
-    """Return an input of a run for JSON."""
+    """Return an input as the JSON report lists it: its position, its key and the request that committed it."""
     entry = record.entry
     data = entry.value if record.topic == ACCEPTED_CALLS else entry.key
     key = None if data is None else data.decode("utf-8", "backslashreplace")

@@ -16,7 +16,11 @@ _MAX_ROUTES = 4
 
 
 def describe_progress(ledger: Ledger) -> Iterator[str]:
-    """Yield lines with the numbers of fetched, written and committed records, and with what has stopped when."""
+    """Yield lines that say how many records the application has fetched, written and committed.
+
+    Further lines say when each kind of activity last happened, which partitions were never fetched, and whether a
+    commit has moved an offset backwards.
+    """
     inputs = ledger.input_records
     stored_writes = [write for write in ledger.writes if write.state is WriteState.ACKNOWLEDGED]
     line_count = len(ledger.lines) if ledger.outputs.has_command else 0
@@ -63,7 +67,7 @@ def describe_responses(ledger: Ledger) -> Iterator[str]:
 
 
 def describe_rewind(ledger: Ledger) -> str | None:
-    """Return a clause on a commit that has left the offset of a group below an earlier one, if there is one."""
+    """Return a clause if a group's last commit for a partition is lower than an earlier commit, or else ``None``."""
     highest = {_locate(commit): len(commit.offsets) for commit in _list_advances(ledger)}
     last_commits = {_locate(commit): commit for commit in ledger.commits if commit.group is not None}
     for place, commit in last_commits.items():

@@ -1,4 +1,4 @@
-"""What a user must know about a run, beside its outcome."""
+"""Lists the remarks on a run: facts besides the outcome that the user must know, and that become warnings."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ if TYPE_CHECKING:
 
 
 class Remark(NamedTuple):
-    """A sentence about a run. Cases with the same texts share a warning."""
+    """One fact about a run that the report shows as a warning.
+
+    Cases whose remarks have the same ``text`` share one warning. The ``detail`` may differ between these cases.
+    """
 
     text: str
     detail: str = ""
@@ -67,7 +70,10 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
 
 
 def _list_rule_remarks(findings: Findings) -> Iterator[Remark]:
-    """Yield a remark for each rule that has excused a record without a risk, since a risk names its own rules."""
+    """Yield remarks on the missing records that a rule has excused without raising a risk.
+
+    A rule that raises a risk needs no remark, because the message of the risk already names the rule.
+    """
     reasons = {
         rules.DEAD_LETTER: f"their values or inputs are in {format_names('topic', findings.grown_topics)}",
         rules.FAILED_CALL: "their calls have failed",
@@ -123,7 +129,8 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     if ledger.stop is not None and ledger.stop.reason is StopReason.UNCOMMITTED:
         text = "the service wrote its output, but its offsets left input unread"
         yield Remark(text, "whether it would go on with further input was not checked")
-    # A service that waits for its next retry rarely exits in time, and the remark on its silence covers that.
+    # A service that is waiting for its next retry rarely exits in time after SIGTERM. The remark above on its lack of
+    # progress already covers that, so only the attempts after the restart are checked.
     attempts = ledger.attempts[len(first_part.attempts) :] if was_silent else ledger.attempts
     was_killed = any(attempt.stop is not None and attempt.stop.was_killed for attempt in attempts)
     if was_killed or (ledger.second_instance is not None and ledger.second_instance.was_killed):
@@ -138,6 +145,6 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
 
 
 def describe_failure(result: ClientResult) -> str:
-    """Return a clause on the exit of a process."""
+    """Return a clause with the exit code of a process and the last line that the process printed."""
     lines = last_lines(result.output)
     return f"it exited with {result.exit}" + (f", and its last output was: {lines[-1]}" if lines else "")

@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 
 
 class RiskLog:
-    """The risks of one trial. ``usual_fates`` are those of a run without faults."""
+    """Collects the risks of one trial, which are possible losses that only the user can judge.
+
+    ``usual_fates`` says what became of each input in the first run without faults.
+    """
 
     def __init__(self, baseline: Baseline, usual_fates: Fates) -> None:
         self._baseline = baseline
@@ -49,21 +52,25 @@ class RiskLog:
         self._unchecked_topics: set[str] = set()
         self._excused_outcomes: set[Outcome] = set()
         self._situations: dict[RiskCode, dict[str, Verdict]] = defaultdict(dict)
-        """The first run of each situation that has shown a risk, by the name of its case."""
+        """By risk code and then by case name, the verdict on the first run of a situation that has shown the risk."""
         self._sightings: list[Sighting] = []
-        """The missing records of the runs that are not wrong."""
+        """The missing records of the runs that are not wrong, grouped by run and by the rule that covers them."""
         self._lossy_names: set[str] = set()
         self._reached_apis: set[str] = set()
         self._line_evidence: dict[str, bool] = defaultdict(bool)
-        """By the name of each fault at a dependency that was tried, whether the lines seemed to depend on it."""
+        """For each tried fault at a dependency, by name: whether the compared lines seemed to depend on its call."""
 
     @property
     def has_reached_lines(self) -> bool:
-        """Whether the lines are stored through a dependency. Only a lost response tells a write from a lookup."""
+        """Whether the application seems to store the compared lines through a ``--dependency``, where faults hit them.
+
+        Only the fault that loses a response can distinguish a dependency call that writes from one that looks something
+        up. So that fault decides if it was tried. Otherwise the evidence of any fault at a dependency is enough.
+        """
         return self._line_evidence.get(LostCallResponse.name, any(self._line_evidence.values()))
 
     def add_run(self, case: Case, verdict: Verdict) -> None:
-        """Add a run. A wrong one needs no risk beside its verdict."""
+        """Record the risks that a run shows. A wrong run adds no risk, since its case is already reported as wrong."""
         ledger = verdict.account.ledger
         if ledger.all_triggered or verdict.is_wrong:
             self._reached_apis.update(injection.point.api for injection in case)
@@ -82,13 +89,17 @@ class RiskLog:
         self.add_missing_records(case, verdict)
 
     def add_missing_records(self, case: Case, verdict: Verdict) -> None:
-        """Add the risks of the rules that have applied in a run of a case, or in one of its controls."""
+        """Record the risks of the rules that have covered missing records in a run of a case, or in a control.
+
+        Inputs that have no output in this run, but have one in the baseline, are recorded for the risk ``no-output``.
+        """
         fates = verdict.findings.fates
         for sighting in list_sightings(format_case(case), verdict):
             self._sightings.append(sighting)
             if sighting.rule.risk is RiskCode.UNCHECKED_DEAD_LETTER:
                 self._unchecked_topics.update(verdict.findings.grown_topics)
-            # The case of an unjudged input is added below, unless that input lacks an output without faults too.
+            # For the rule UNJUDGED_INPUT, the loop below adds the case, and only if the input does not also lack an
+            # output in the baseline.
             if sighting.rule.risk is not None and sighting.rule is not rules.UNJUDGED_INPUT:
                 self._add_case(sighting.rule.risk, case)
         guessed = fates.select_covered(rules.UNJUDGED_INPUT, rules.UNPROCESSED_SHARE)
@@ -109,7 +120,7 @@ class RiskLog:
         self._newly_without_output[record.identity] = record
 
     def list_risks(self) -> list[Risk]:
-        """Return a risk for each code that applies."""
+        """Return one `Risk` for each risk code that the trial has shown."""
         return [
             Risk(
                 code,
@@ -124,7 +135,7 @@ class RiskLog:
     def _select_sightings(self, code: RiskCode) -> list[Sighting]:
         sightings = [sighting for sighting in self._sightings if sighting.rule.risk is code]
         if code is RiskCode.UNCONFIRMED_LOSS:
-            # A case that has lost records in another run has confirmed the loss.
+            # If another run of the same case was judged as lost, the loss is confirmed and is no longer a mere risk.
             return [sighting for sighting in sightings if sighting.case_name not in self._lossy_names]
         return sightings
 
@@ -132,7 +143,11 @@ class RiskLog:
         return [sighting.rule for sighting in self._select_sightings(code)]
 
     def _name_inputs(self, code: RiskCode) -> list[NamedInput]:
-        """Return the inputs of a risk. Each has its place in the first run that has shown it."""
+        """Return the inputs that a risk affects.
+
+        The partition and offset of an input can differ between runs. They are taken from the first run that has shown
+        the risk for this input.
+        """
         if code is RiskCode.NO_OUTPUT:
             return list(self._named_inputs)
         runs = [(list_undelivered_inputs(each), each.account.ledger) for each in self._situations[code].values()]
@@ -196,7 +211,10 @@ class RiskLog:
         return "; ".join([*clauses, "no case can show the loss of such an output, so check that this is intended"])
 
     def _locate_gaps(self) -> str:
-        """Return a phrase to append, if only some topics lack those inputs."""
+        """Return a phrase such as ", in topic audit" that names the topics which lack some inputs in the baseline.
+
+        The result is empty unless each of these inputs has reached another output, and only topics lack them.
+        """
         routes = self._baseline.traces.routes
         present = [routes[record][1] for record in self._usually_without_output.values()]
         linked = {source for _, sources in self._baseline.routes for source in sources}
@@ -208,7 +226,10 @@ class RiskLog:
         )
 
     def _has_untraceable_shortfall(self) -> bool:
-        """Whether the number of outputs, or the offsets, suggest that inputs which cannot be named have no output."""
+        """Whether some inputs seem to have no output in the baseline, although no link shows which inputs these are.
+
+        The signs are inputs that stay uncommitted, or fewer output records than inputs.
+        """
         baseline = self._baseline
         if len(baseline.traces.routes) == len(self._work):
             return False

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Attempt, Ledger
 
 _KEPT_REQUESTS = 100
-"""The HTML report has this many requests on each side of the first fault. An application may send any number."""
+"""The number of requests before and after the first fault that the HTML report keeps, since a run may have many."""
 _SAMPLE_SIZE = 200
-"""A row of a chart cannot show more events apart."""
+"""The maximum size of the sample of each kind of event. More events could not be told apart in a row of the chart."""
 _KINDS = {
     "Produce": EventKind.WRITE,
     **dict.fromkeys(("OffsetCommit", "TxnOffsetCommit", "EndTxn", "ShareAcknowledge"), EventKind.COMMIT),
@@ -36,9 +36,9 @@ _UNACKNOWLEDGED = "sent with acks=0"
 
 
 def list_events(case: Case, ledger: Ledger, losses: Mapping[Point, str]) -> Iterator[Event]:
-    """Yield the start, the requests and the end of each process, with the acts of the runner among them.
+    """Yield the events of a run in order: each attempt's start, requests and end, and the runner's actions between.
 
-    ``losses`` describes each commit of a lost input.
+    ``losses`` has a description for each request that has committed a lost input.
     """
     requests = _list_request_events(case, ledger, losses)
     interventions = deque(ledger.interventions)
@@ -56,7 +56,7 @@ def list_events(case: Case, ledger: Ledger, losses: Mapping[Point, str]) -> Iter
 
 
 def list_call_events(ledger: Ledger, profiles: Mapping[str, CallProfile]) -> Iterator[Event]:
-    """Yield the calls to a dependency that are work on a record."""
+    """Yield an event for each dependency call that processes a record. Routine calls, such as polls, get none."""
     for log in ledger.call_logs:
         name = log.dependency.api
         for nth, call in enumerate(filter(profiles[name].is_work, log.calls), start=1):
@@ -65,7 +65,7 @@ def list_call_events(ledger: Ledger, profiles: Mapping[str, CallProfile]) -> Ite
 
 
 def list_nearby_requests(events: Sequence[Event], ledger: Ledger) -> list[RequestShape]:
-    """Return the requests around the first fault with their bodies, or the first ones if it did not trigger."""
+    """Return the requests around the first fault with their bodies, or the first requests if no fault triggered."""
     requests = ledger.requests
     fault_index = next((index for index, event in enumerate(events) if event.is_fault), 0)
     position = sum(event.point is not None for event in events[:fault_index])
@@ -74,7 +74,12 @@ def list_nearby_requests(events: Sequence[Event], ledger: Ledger) -> list[Reques
 
 
 def sample_events(events: Sequence[Event], requests: Sequence[RequestShape]) -> list[Event]:
-    """Return those of these requests, those that explain the run, and an even sample of each other kind."""
+    """Return the events that the report keeps, since a long run has too many.
+
+    Always kept are the events of the given ``requests``, the faults, the commits of lost inputs, and all events that
+    are not traffic, such as restarts. The remaining fetches, writes, commits and dependency calls are sampled at even
+    intervals. All other requests are dropped.
+    """
     offsets = {request["offset"] for request in requests}
     kept = set()
     groups = defaultdict(list)
@@ -100,7 +105,10 @@ def _list_start_events(index: int, ledger: Ledger) -> Iterator[Event]:
 
 
 def _insert_signal(events: Sequence[Event], attempt: Attempt) -> Sequence[Event]:
-    """Put SIGTERM before the requests of the shutdown, which may be the cause of a loss."""
+    """Return the events of an attempt with an event for SIGTERM inserted at its time, if the attempt got that signal.
+
+    A reader can then see which requests belong to the shutdown, which may be the cause of a loss.
+    """
     if attempt.signal_time is None:
         return events
     reason = "" if attempt.stop is None else f" because {attempt.stop.reason.value}"
@@ -117,7 +125,7 @@ def _list_request_events(case: Case, ledger: Ledger, losses: Mapping[Point, str]
         time = request.completion.time
         kind = _KINDS.get(point.api, EventKind.OTHER_REQUEST)
         if point in ledger.deliveries:
-            # A fetch may have waited for its records.
+            # A fetch may have waited at the broker for records, so its event gets the time of the response.
             time += request.completion.duration or 0
         if point in ledger.deliveries or (point in faults and point.api in READ_APIS):
             kind = EventKind.FETCH
@@ -137,7 +145,7 @@ def _list_request_events(case: Case, ledger: Ledger, losses: Mapping[Point, str]
 
 
 def _take_interventions(pending: deque[Intervention], attempt: int, request_count: int) -> Iterator[Event]:
-    """Remove and yield those that have happened by then."""
+    """Yield events for the runner's actions up to a given request of an attempt, and remove them from ``pending``."""
     while pending and (pending[0].attempt, pending[0].request_count) <= (attempt, request_count):
         intervention = pending.popleft()
         text = f"the runner {intervention.text}"

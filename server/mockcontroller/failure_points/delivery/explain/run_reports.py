@@ -59,7 +59,7 @@ def report_verdict(case: Case, verdict: Verdict, baseline: Baseline) -> RunRepor
 
 
 def report_obstacle(case: Case, obstacle: str) -> Result:
-    """Return the result of a situation that cannot be judged."""
+    """Return the ``not-met`` result for a situation that cannot be judged. ``obstacle`` is the reason."""
     delivery = Delivery(
         0, 0, 0, restarts=0, seconds=0.0, timeline=(), cause="", triggered=False, obstacle=obstacle, rules={}
     )
@@ -87,7 +87,10 @@ def _find_obstacle(case: Case, verdict: Verdict) -> str | None:
 
 
 def _locate_loss(account: Account) -> Case:
-    """Return the case under which a run without faults is reported, at its first lost write."""
+    """Return a ``no-fault`` case under which to report a run without faults.
+
+    The point of the case is the first Produce request that has lost an acknowledged record, or else ``Produce#1``.
+    """
     nth = min((record.write.nth for record in account.select(RecordState.LOST)), default=1)
     return (Injection(NO_FAULT, Point("Produce", nth), words={}),)
 
@@ -97,7 +100,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     ledger = verdict.account.ledger
     findings = verdict.findings
     difference = findings.difference
-    # After a failure or a hang, a further run might deliver all that was not acknowledged.
+    # After a failure or a hang, missing records are not yet lost: a restart might still deliver every record that no
+    # broker has acknowledged.
     has_finished = ledger.result.exit == 0 and verdict.risk is None
     is_complete = has_finished or (outcome is Outcome.LOST and not findings.unstored)
     lost = findings.fates.select_inputs(Fate.LOST) if is_complete else []
@@ -126,7 +130,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
             for rule in findings.fates.list_rules()
         },
     )
-    # A further run does not show why the application has stalled, or has lost a record.
+    # If the application was started once more without faults, the output of that last attempt does not show why it had
+    # stalled or lost a record. So the report quotes the output from before that restart.
     has_earlier_cause = outcome is Outcome.LOST or (ledger.has_stalled and outcome is Outcome.HUNG)
     described = (ledger.before_rerun or ledger) if has_earlier_cause else ledger
     return Result(
@@ -149,7 +154,11 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
 
 
 def _describe_findings(findings: Findings, ledger: Ledger, *, is_complete: bool) -> Iterator[str]:
-    """Yield a line for each kind of finding. An incomplete run has lost only what was acknowledged."""
+    """Yield a line for each kind of finding, such as lost, duplicated or reordered records.
+
+    ``is_complete`` is false if the application has not finished, so that a restart might still deliver records. Then
+    only the records that a broker has acknowledged are called lost, and the others are called missing.
+    """
     if findings.unstored:
         yield f"{findings.unstored.total():,} lost although acknowledged: {format_examples(findings.unstored)}"
     others = findings.difference._replace(lost=findings.difference.lost - findings.unstored)

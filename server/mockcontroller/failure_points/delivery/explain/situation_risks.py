@@ -1,4 +1,4 @@
-"""Puts the risk of a situation into words."""
+"""Builds the messages for the risks that situations show: ``latest``, ``expired-offset`` and ``bad-record``."""
 
 from __future__ import annotations
 
@@ -24,7 +24,11 @@ _OCCASIONS = {
 
 
 def list_undelivered_inputs(verdict: Verdict) -> list[Input]:
-    """Return the inputs whose output is missing. Where no link shows that, those that it has not got or committed."""
+    """Return the inputs whose output is missing in a run.
+
+    If no link identifies these inputs, return the inputs that the service has not committed. For the risk ``latest``,
+    return the inputs that the service has not fetched instead.
+    """
     ledger = verdict.account.ledger
     if traced := verdict.findings.fates.select_inputs(Fate.LOST, Fate.NOT_COMMITTED):
         return traced
@@ -34,14 +38,17 @@ def list_undelivered_inputs(verdict: Verdict) -> list[Input]:
 
 
 def describe_skip(name: str, verdict: Verdict) -> str:
-    """Return a clause on what a start at the latest offset has lost in a case."""
+    """Return a clause on the inputs that the service skipped in the case ``name`` by starting at the latest offset."""
     records = list_undelivered_inputs(verdict)
     names = format_list(list(map(describe_record, records)), MAX_NAMED_INPUTS // 2)
     return f"at {name} it lost {format_count(len(records), 'input')}: {names}"
 
 
 def describe_stop(name: str, verdict: Verdict, baseline: Baseline) -> str:
-    """Return the message for a service that has stopped."""
+    """Return the risk message for a service that has exited or stalled at a bad record or at an expired offset.
+
+    ``name`` is the name of the case in which the service has stopped.
+    """
     assert verdict.risk is not None
     ledger = verdict.account.ledger
     records = list_undelivered_inputs(verdict)

@@ -11,15 +11,15 @@ if TYPE_CHECKING:
 _MIN_SECONDS = 3.0
 _MIN_SHARE = 0.4
 _COMMIT_SETTINGS = {"-StreamThread-": "commit.interval.ms", "connector-": "offset.flush.interval.ms"}
-"""By a part of their client ids, the commit intervals of Kafka Streams and Kafka Connect."""
+"""The name of the commit interval setting in Kafka Streams and in Kafka Connect, by a substring of their client ids."""
 
 
 def name_slow_settings(ledger: Ledger) -> Iterator[str]:
-    """Yield a sentence for each phase that takes much of a run without faults."""
+    """Yield advice for each slow phase of a service's run without faults: startup, wait for a commit, or shutdown."""
     stop = ledger.stop
     if stop is None:
         return
-    # Other warnings explain a signal that had no effect.
+    # If the service or its child processes did not react to SIGTERM, other warnings explain the slow shutdown.
     shutdown_s = 0.0 if stop.was_killed or stop.has_late_descendants else stop.shutdown_s
     phases = (
         (stop.commit_wait_s, f"waits to commit; a shorter commit interval ({_name_commit_setting(ledger)})"),

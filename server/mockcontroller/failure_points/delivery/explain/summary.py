@@ -40,7 +40,10 @@ if TYPE_CHECKING:
 
 
 class Summary:
-    """The remarks and written topics of every run, also of those that no result describes."""
+    """Collects the remarks, risks and written topics of all runs of a trial, and builds the report.
+
+    The result of a case describes only one of its runs. This class also keeps what the other runs have shown.
+    """
 
     def __init__(self, baseline: Baseline) -> None:
         self._baseline = baseline
@@ -50,10 +53,10 @@ class Summary:
         self.risks = RiskLog(baseline, self._usual_fates)
         self._warnings = CaseWarnings()
         self._unseen: dict[str, str] = {}
-        """By the name of a case, what its runs have left open."""
+        """By the name of a case, a text on what the runs of the case could not check for this application."""
 
     def add_run(self, case: Case, ledger: Ledger, remarks: Sequence[Remark]) -> None:
-        """Add a run, which has an empty ``case`` if it had no fault."""
+        """Record the topics and the remarks of one run. ``case`` is empty for a run without faults."""
         self._other_topics.update(ledger.other_topics)
         self._fetched_topics.update(topic for topic, positions in ledger.fetched.items() if positions)
         for fault in list_faults(case):
@@ -62,7 +65,7 @@ class Summary:
         self._warnings.add(case, remarks)
 
     def build_report(self, results: Sequence[Result], selection: CaseSelection, error: str | None = None) -> Report:
-        """Return the report, without its time. ``error`` says how the cluster has failed, if it has."""
+        """Return the report, with ``seconds`` left at 0. ``error`` says why the cases ended early, if they did."""
         if error is None and not any(result.is_counted for result in results):
             error = "no fault triggered, so nothing was tested"
         account = self._baseline.first
@@ -145,7 +148,11 @@ class Summary:
         yield from self._list_uncompared()
 
     def _list_limits(self) -> Iterator[str]:
-        """Yield what no option of such a trial would try, or what a risk already says."""
+        """Yield the entries of ``not_tried`` that the text report omits.
+
+        An entry is omitted there because no option would try it in this kind of trial, or because a risk already says
+        the same.
+        """
         baseline = self._baseline
         if baseline.apis & CONSUMER_APIS and baseline.outputs.is_printed:
             yield "an auto-commit while a line is not yet printed"

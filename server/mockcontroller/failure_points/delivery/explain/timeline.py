@@ -16,9 +16,10 @@ _LINES_AFTER = 4
 
 
 def describe_timeline(case: Case, all_events: Sequence[Event], commit: str | None = None) -> list[str]:
-    """Return a line for each fault, for a few requests before and after it, and for each key event.
+    """Return the lines of a run's timeline: each fault, a few requests before and after it, and each key event.
 
-    ``commit`` is the request that has passed a lost input.
+    The key events are exits, actions of the runner, the first write with each error, and the request ``commit``.
+    ``commit`` names the request that has committed a lost input, as in ``OffsetCommit#1``.
     """
     # A consumer's routine polling is left out.
     apis = set(DELIVERY_APIS).difference(READ_APIS).union(injection.point.api for injection in case)
@@ -31,7 +32,8 @@ def describe_timeline(case: Case, all_events: Sequence[Event], commit: str | Non
     events = [event for event in all_events if is_essential(event) or event.error]
     shown_positions = set(_select_key_events(events, commit))
     shown_positions.update(_select_near_faults(events, range(len(events))))
-    # Incidental errors must not displace the commit or write that explains a loss.
+    # Select the neighbours of each fault a second time, without the requests that are listed only for their errors.
+    # Such requests must not displace the commit or write that explains a loss.
     essential_positions = [position for position, event in enumerate(events) if is_essential(event)]
     shown_positions.update(_select_near_faults(events, essential_positions))
     lines: list[str] = []
@@ -44,7 +46,10 @@ def describe_timeline(case: Case, all_events: Sequence[Event], commit: str | Non
 
 
 def _select_key_events(events: Sequence[Event], commit: str | None) -> Iterator[int]:
-    """Yield those that are shown wherever they are: exits, acts of the runner, that commit, and new write errors."""
+    """Yield the positions of the events that the timeline shows even if they are far from a fault.
+
+    These events are exits, actions of the runner, the request named ``commit``, and the first write with each error.
+    """
     write_errors = set()
     for position, event in enumerate(events):
         if event.point is None or str(event.point) == commit:

@@ -25,7 +25,10 @@ class _Occasion(NamedTuple):
 
 
 def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
-    """Yield the clauses of the message, for each kind of run that has lacked records."""
+    """Yield the clauses of the message of the risk ``unconfirmed-loss``.
+
+    Runs that lack records under the same circumstances, such as with a second instance, share one group of clauses.
+    """
     groups = defaultdict(list)
     for sighting in sightings:
         assert sighting.rule.risk is RiskCode.UNCONFIRMED_LOSS

@@ -1,4 +1,7 @@
-"""Lists the known triggers of losses that a trial has not provoked, each with the option that would."""
+"""Lists the known causes of losses that a trial has not provoked, each with the option that would provoke it.
+
+Such a cause is called a *trigger*. Its *remedy* is that option, or else the reason why no option applies.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +24,10 @@ _OPTION = "--faults "
 
 
 def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[Omission]:
-    """Yield an omission for each remedy, with the triggers that share it."""
+    """Yield the entries of ``not_tried`` for the known causes of losses that no case has provoked.
+
+    Causes that the same option would provoke share one entry.
+    """
     triggers_by_fault = {}
     triggers_by_remedy = defaultdict(list)
     for trigger, remedy, is_shown in _list_table_triggers(results, baseline):
@@ -41,7 +47,11 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
 
 
 def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str, bool]]:
-    """Yield each trigger with its remedy, and whether the text report has it."""
+    """Yield a tuple for each known cause of losses that belongs to a fault in `FAULTS`, and that no case has tested.
+
+    A tuple has the cause, the option that would provoke it or the reason why none would, and whether the text report
+    shows the entry.
+    """
     settled = {_find_trigger(injection) for result in results if result.is_counted for injection in result.case}
     obstacles = {_find_trigger(result.case[0]): result.delivery.obstacle for result in results if result.delivery}
     for fault_class in FAULTS:
@@ -50,7 +60,7 @@ def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Itera
             continue
         settled.add(trigger)
         if obstacle := obstacles.get(trigger):
-            # The warning of that case has the obstacle.
+            # The text report omits this entry, since the warning of the case already says why it was not tested.
             yield trigger, obstacle, False
         elif remedy := fault_class.describe_untried(baseline):
             # A remedy that names no option says why the trigger cannot apply.
@@ -62,7 +72,11 @@ def _find_trigger(injection: Injection) -> str | None:
 
 
 def _list_other_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str]]:
-    """Yield those without a fault of their own. The runner cannot see whether a delay has exceeded a client's limit."""
+    """Yield each untried cause of losses that has no dedicated fault, with a way to provoke it.
+
+    The causes that need a delay are listed even if a case had one, because the runner cannot see whether the delay has
+    exceeded a limit of the Kafka client.
+    """
     cases = [result.case for result in results if result.is_counted]
     writes = "Produce" in baseline.apis
     delay = f"--faults delay=SECONDS@{'Produce' if writes else 'OffsetCommit'}"

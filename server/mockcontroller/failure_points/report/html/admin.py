@@ -36,7 +36,7 @@ class _LegendEntry(NamedTuple):
 
 
 def render_admin_report(report: Report, commands: Mapping[str, str]) -> str:
-    """Return all that follows the verdict."""
+    """Return the HTML below the headline: the totals, the result tables, the legend and the details of each case."""
     counts = Counter(map(_get_severity, report.results))
     counts["not run"] = len(report.not_run)
     labels = [*dict.fromkeys(_SEVERITIES.values()), "not run"]
@@ -81,7 +81,10 @@ def _render_tables(report: Report) -> Iterator[str]:
 
 
 def _list_legend_entries() -> list[_LegendEntry]:
-    """Return the results that can occur. An outcome that may pass has a second entry, after "ok"."""
+    """Return a legend entry for each result that a case of an admin client can have.
+
+    ``clean-failure`` has two entries, because it passes if no retry could help. The passing entry follows "ok".
+    """
     entries = {
         outcome: _LegendEntry(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()
     }

@@ -1,4 +1,7 @@
-"""The report on an application, in the order of the text report. Its wrong cases are open."""
+"""The HTML report on an application, with its sections in the same order as in the text report.
+
+The details of wrong cases are always visible, and the details of other cases are collapsed.
+"""
 
 from __future__ import annotations
 
@@ -18,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def render_application_report(report: Report, commands: Mapping[str, str]) -> str:
-    """Return all that follows the verdict."""
+    """Return the HTML below the headline: any error, the wrong cases, the risks, all cases, warnings and coverage."""
     wrong_cases = []
     items = []
     for index, result in enumerate(report.results):
@@ -44,7 +47,7 @@ def render_application_report(report: Report, commands: Mapping[str, str]) -> st
 
 
 def _render_coverage(report: Report) -> str:
-    """Return what the text report has, and the whole list of what was not tried in a closed section."""
+    """Return the HTML for what the trial has covered, with a collapsed list of everything that was not tried."""
     coverage = report.coverage
     if coverage is None:
         return ""

@@ -1,6 +1,6 @@
-"""The picture of a run over time. Its *marks* are the numbered events, which its caption explains.
+"""Draws the chart of a run over time, as SVG. A *mark* is an event that has a number, and that the caption explains.
 
-Horizontal positions are percentages, so that the picture fits any window while its text keeps its size.
+Horizontal positions are percentages, so that the chart fits any window while its text keeps its size.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _ROW_HEIGHT = 26
 _MARK_RADIUS = 9
 _MAX_MARKS = 8
 _MARK_DISTANCE = 8.5
-"""The percentage that keeps two marks apart in a window of 400 pixels."""
+"""The distance between two marks, in percent of the width, that keeps them apart in a window of 400 pixels."""
 _SHORT_PAUSE_S = 0.005
 _KEY = (
     "Pauses are shortened, empty fetches are left out, and a long run is sampled. "
@@ -33,7 +33,7 @@ _KEY = (
 
 
 def render_chart(all_events: Sequence[Event]) -> str:
-    """Return the figure, or nothing if the case has no run."""
+    """Return the HTML figure with the chart of a run, or an empty string if the case has not run and has no events."""
     events = sorted(filter(_is_drawn, all_events), key=lambda event: event.time)
     if not events:
         return ""
@@ -65,7 +65,11 @@ def _is_drawn(event: Event) -> bool:
 
 
 def _select_marks(events: Sequence[Event]) -> list[int]:
-    """Return the indexes of the faults, the first commit of a lost input, and as many exits and restarts as fit."""
+    """Return the indexes of the events that get a number in the chart.
+
+    These events are the first commit of a lost input, the faults, and as many exits and restarts as `_MAX_MARKS`
+    allows.
+    """
     faults = [index for index, event in enumerate(events) if event.is_fault]
     commits = [index for index, event in enumerate(events) if event.loss]
     changes = [index for index, event in enumerate(events) if event.is_marked]
@@ -74,7 +78,10 @@ def _select_marks(events: Sequence[Event]) -> list[int]:
 
 
 def _place_events(events: Sequence[Event], marks: Sequence[int]) -> list[float]:
-    """Return the percentage of each. Time is not linear, since a loss takes a millisecond and a restart seconds."""
+    """Return the horizontal position of each event, in percent of the width of the chart.
+
+    The time axis is not linear, and shortens long pauses, since a loss takes a millisecond and a restart takes seconds.
+    """
     weights = [1 + math.log1p((later.time - earlier.time) / _SHORT_PAUSE_S) for earlier, later in pairwise(events)]
     reserves = [0.0] * len(weights)
     for index in marks:

@@ -16,13 +16,13 @@ if TYPE_CHECKING:
 
 
 def render_output(result: Result) -> str:
-    """Return what the client has printed, closed."""
+    """Return a collapsed HTML section with the client's output, or an empty string if the client printed nothing."""
     output = escape(strip_control_codes(result.output).strip())
     return f'<details class="more"><summary>Full output</summary><pre>{output}</pre></details>' if output else ""
 
 
 def render_requests(result: Result) -> str:
-    """Return the list of requests, each of which opens to its fields."""
+    """Return the HTML list of a run's requests. Each request can be expanded to show its fields."""
     if result.events:
         items = "".join(_render_events(result))
     else:
