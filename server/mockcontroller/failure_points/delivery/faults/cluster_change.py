@@ -12,10 +12,16 @@ from mockcontroller.faults.fault import Fault
 
 
 class ClusterChange(DeliveryFault):
-    """Holds its request during `change`. No other fault changes the cluster then, and no timeout runs."""
+    """A fault that holds a Kafka request while `change` alters the cluster.
+
+    During the change, no other fault alters the cluster, and the application's timeout is suspended.
+    """
 
     async def change(self, run: RunContext, held: HeldRequest) -> None:
-        """Change the cluster. ``run.client`` reaches the brokers, and its ``cluster`` controls them."""
+        """Change the cluster while the request is held.
+
+        ``run.client`` sends requests to the brokers, and ``run.client.cluster`` controls the brokers.
+        """
         raise NotImplementedError
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> Fault:
@@ -28,5 +34,6 @@ class ClusterChange(DeliveryFault):
         async with run.state.change_cluster():
             await self.change(run, held)
             held.release()
-            # The application may meet a coordinator that is still loading, but that time is the cluster's.
+            # A coordinator may still be loading after the change. Waiting for it here keeps that time from counting
+            # against the application's timeout.
             await prepare_coordinators(run.client)

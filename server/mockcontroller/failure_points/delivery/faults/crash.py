@@ -1,4 +1,4 @@
-"""The crash of the application."""
+"""The fault that kills the application at a Kafka request."""
 
 from __future__ import annotations
 
@@ -23,18 +23,18 @@ from mockcontroller.failure_points.delivery.run.run_context import Hold, RunCont
 from mockcontroller.faults.fault import Fault
 
 AUTO_COMMIT_WAIT_S = 6.0
-"""A little longer than the default of auto.commit.interval.ms."""
+"""How long a crash waits for an auto-commit. This is a little longer than the default of auto.commit.interval.ms."""
 _RESPONSE_WAIT_S = 2.0
-"""Enough for a service to respond to its caller, if it does not wait for its write."""
+"""How long a crash holds a write, so that a service which does not await the write can respond to its incoming call."""
 
 _BEFORE = "crash=before"
 _AFTER = "crash=after"
 _DROPS = {_BEFORE: "before", _AFTER: "after"}
-"""For each crash, the ``drop`` that decides whether the broker gets the request."""
+"""For each variant of the crash, the mock's ``drop`` parameter, which decides whether the broker gets the request."""
 
 
 class Crash(DeliveryFault):
-    """The application is killed, before the broker gets the request or once it has handled it."""
+    """Kills the application, either before the broker gets the request or after the broker has handled the request."""
 
     name = "crash"
     trigger = "a crash"
@@ -44,19 +44,19 @@ class Crash(DeliveryFault):
     is_default = True
     is_named_if_omitted = False
     ranks = (
-        # An early commit, an auto-commit, and a flush that is given up.
+        # These cases find an early commit, an auto-commit, and a flush that is given up.
         Rank(10, "Produce", Place.FIRST, _BEFORE),
         Rank(20, "Produce", Place.LAST, _BEFORE),
         Rank(110, "Produce", Place.FURTHER_TOPICS, _BEFORE),
-        # A transaction whose outcome is unknown.
+        # These cases leave a transaction whose outcome the application does not know.
         Rank(92, "EndTxn", Place.MIDDLE, _BEFORE),
         Rank(94, "EndTxn", Place.FIRST, _AFTER),
-        # Output or state that is not stored together with the offsets.
+        # These cases find output or state that is not stored together with the offsets.
         Rank(35, "OffsetCommit", Place.FIRST, _AFTER),
         Rank(160, "OffsetCommit", Place.MIDDLE, _BEFORE),
         Rank(170, "ShareAcknowledge", Place.FIRST, _AFTER),
         Rank(190, "Produce", Place.MIDDLE, _AFTER),
-        # A service that writes no topic has room for these.
+        # A service that writes no topic has few of the cases above, so these fit within its limit.
         Rank(230, "OffsetCommit", Place.MIDDLE, _AFTER),
         Rank(240, "OffsetCommit", Place.LAST, _AFTER),
         Rank(290, "Fetch", Place.MIDDLE, _BEFORE),
@@ -69,14 +69,17 @@ class Crash(DeliveryFault):
         return f"it is killed {moment} the broker gets {self.describe_point()}"
 
     def adapt(self, apis: Collection[str]) -> Self:
-        """Delay a crash before a Produce request until an auto-commit has had the time to overtake its records.
+        """Return this fault, with a delay added if it is a crash before a Produce request of a consuming application.
 
-        In a long-running application that happens all the time, but a short input would rarely show the loss. The
-        order of the baseline's requests does not reveal an auto-commit, since it depends on the application's speed.
+        The request is held during the delay, so that an auto-commit has time to commit the input of the unwritten
+        records. In a long-running application that happens all the time, but a short input would rarely show the loss.
+        The order of the baseline's requests does not reveal an auto-commit, since that order depends on the
+        application's speed.
         """
         if not self._is_before_write or CONSUMER_APIS.isdisjoint(apis):
             return self
-        # Even this application may have auto-commit on, and have ended before the first. One hold shows that.
+        # Even an application that commits in transactions may have auto-commit on, and have exited before the first
+        # auto-commit. Holding only its first write is enough to show that.
         commits_in_transactions = "TxnOffsetCommit" in apis and "OffsetCommit" not in apis
         if commits_in_transactions and self.point.nth > 1:
             return self
@@ -126,7 +129,10 @@ class Crash(DeliveryFault):
 async def crash_after_hold(
     run: RunContext, process: ApplicationProcess, seconds: float, has_early_commit: Callable[[], Awaitable[bool]]
 ) -> None:
-    """Kill a process after that time, or at an early commit if the run's hold allows that. Return at its end."""
+    """Kill the process after ``seconds``, and return once the process has ended.
+
+    If the run's hold is `Hold.UNTIL_COMMIT`, the process is killed as soon as ``has_early_commit`` returns True.
+    """
     with trio.move_on_after(seconds):
         while not process.ended.is_set():
             if run.hold is Hold.UNTIL_COMMIT and await has_early_commit():

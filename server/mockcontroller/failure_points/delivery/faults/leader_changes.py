@@ -1,4 +1,4 @@
-"""The faults after which a request's broker no longer leads."""
+"""The faults that take the leadership away from the broker to which a request was sent."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class _LeaderChange(ClusterChange):
 
 
 class Move(_LeaderChange):
-    """Before a request is handled, its broker ceases to be the leader or coordinator."""
+    """Moves the partition leader or the coordinator to another broker, just before the request is handled."""
 
     name = "move"
     effect = "the leader or coordinator moves during {request}"
@@ -45,7 +45,10 @@ class Move(_LeaderChange):
             yield from super().inject_at(fault, request)
 
     async def change(self, run: RunContext, held: HeldRequest) -> None:
-        """Move all partitions that the request's broker leads, among those that requests of this API can be for."""
+        """Move the leadership of each partition that the request's broker leads and that is relevant to its API.
+
+        For a group request, for example, those are the partitions of the offsets topic.
+        """
         request = held.request
         led_partitions = [
             (topic.name, index)
@@ -63,7 +66,7 @@ class Move(_LeaderChange):
 
 
 class BrokerCrash(_LeaderChange):
-    """Before a request is handled, its broker is killed. It then starts again, which is too slow for a default."""
+    """Kills a broker just before it handles the request, and starts it again. This is too slow to be a default."""
 
     name = "broker-crash"
     effect = "the broker is killed during {request}"

@@ -1,4 +1,4 @@
-"""The faults that are actions of the mock, as in ``--fault``."""
+"""The faults that the mock itself implements, and that its option ``--fault`` also offers, such as ``drop=after``."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class MockAction(DeliveryFault):
-    """Any action of the mock. Its subclasses are those with rules of their own."""
+    """Any fault that the mock itself implements. Subclasses exist for the faults that need rules of their own."""
 
     name = effect = ""
     is_named_if_omitted = False
@@ -44,7 +44,10 @@ class MockAction(DeliveryFault):
 
 
 class LostRequest(MockAction):
-    """The connection closes before the broker gets the request. That finds a missing retry, and one out of order."""
+    """Closes the connection before the broker gets the request.
+
+    This fault finds a missing retry, and a retry that puts records out of order.
+    """
 
     name = "drop=before"
     effect = "the connection closes before {request} arrives"
@@ -54,7 +57,7 @@ class LostRequest(MockAction):
 
 
 class LostResponse(MockAction):
-    """The connection closes once the broker has handled the request, so that a retry repeats its effect."""
+    """Closes the connection after the broker has handled the request, so that a retry repeats the request's effect."""
 
     name = "drop=after"
     effect = "the response to {request} is lost"
@@ -69,7 +72,7 @@ class LostResponse(MockAction):
 
 
 class BrokerErrors(MockAction):
-    """The response has the retriable error that a broker returns while a leader or coordinator moves."""
+    """Responds with the retriable error that a broker returns while a leader or coordinator moves."""
 
     name = BROKER_ERRORS
     trigger = "a retriable error"
@@ -92,7 +95,10 @@ class _TransactionError(MockAction):
 
 
 class AbortableError(_TransactionError):
-    """At TxnOffsetCommit, this makes a producer abort, as while an ACL is replaced. That finds a missing rewind."""
+    """Fails a TxnOffsetCommit with an error that makes the producer abort, as happens while an ACL is replaced.
+
+    This fault finds an application that does not rewind its consumer after an aborted transaction.
+    """
 
     name = "error=GROUP_AUTHORIZATION_FAILED"
     ranks = (Rank(90, "TxnOffsetCommit", Place.FIRST),)
@@ -103,6 +109,10 @@ class AbortableError(_TransactionError):
 
 
 class GenerationError(_TransactionError):
-    """This is no default, since a broker returns it only with a rebalance, on which an application may rely."""
+    """Responds with ILLEGAL_GENERATION, although no rebalance takes place.
+
+    This fault is not a default. A real broker returns the error only together with a rebalance, and an application may
+    rely on that rebalance to recover.
+    """
 
     name = "error=ILLEGAL_GENERATION"

@@ -1,4 +1,4 @@
-"""The mock's faults by which those for applications reach a request to Kafka."""
+"""The mock-level faults with which the faults for applications watch or hold a Kafka request."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _FaultT = TypeVar("_FaultT", bound=Fault)
 
 
 class WatchedRequest(Fault):
-    """Tells which request it has hit. Once ``triggered`` is set, ``request`` is that one."""
+    """A fault of the mock that remembers the request it has hit. ``request`` is valid once ``triggered`` is set."""
 
     request: ReceivedRequest
 
@@ -38,21 +38,24 @@ class WatchedRequest(Fault):
 
 
 class HeldRequest(WatchedRequest):
-    """Also holds that request until `release`."""
+    """A fault of the mock that remembers the request it has hit, and holds that request until `release`."""
 
     def __init__(self, words: Mapping[str, Any]) -> None:
         super().__init__({**words, "hold": True})
 
 
 def add_to_mock(run: RunContext, fault: _FaultT) -> _FaultT:
-    """Let the proxies apply a fault, and return it."""
+    """Add a fault to the mock, so that the proxies apply it, and return the same fault."""
     run.client.cluster.faults.add(fault)
     return fault
 
 
 @contextmanager
 def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
-    """Hold all these requests of the application during the block. Afterwards they are forwarded or discarded."""
+    """During the block, hold every request of the application that ``where`` matches.
+
+    After the block, the held requests are discarded if ``discards`` is set, and otherwise forwarded.
+    """
 
     def matches(request: ReceivedRequest) -> object:
         return request.node_id in run.client.cluster.real_brokers and where(request)
@@ -68,7 +71,10 @@ def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *
 
 @contextmanager
 def hold_retries(run: RunContext, held: ReceivedRequest) -> Iterator[Fault]:
-    """Hold further writes to a held write's partitions, or a client with a short timeout would get past it."""
+    """During the block, hold all further writes to the partitions of the Produce request ``held``.
+
+    Otherwise a client with a short request timeout would get past the hold by retrying.
+    """
     partitions = list_written_partitions(held.body) if held.api == "Produce" else set()
 
     def is_retry(request: ReceivedRequest) -> bool:

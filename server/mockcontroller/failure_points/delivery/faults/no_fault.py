@@ -1,4 +1,4 @@
-"""The case under which a loss without faults is repeated."""
+"""The pseudo-fault that injects nothing, so that a loss which occurs without faults can be repeated as a case."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from mockcontroller.faults.fault import Fault
 
 
 class NoFault(DeliveryFault):
-    """Nothing is injected. The case counts once the application has sent its request."""
+    """Injects nothing. The case counts as tried once the application has sent the request that its point names."""
 
     name = NO_FAULT
     effect = "nothing is injected"

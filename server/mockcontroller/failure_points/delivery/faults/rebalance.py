@@ -16,9 +16,10 @@ from mockcontroller.failure_points.delivery.run.run_context import RunContext, l
 
 
 class Rebalance(ClusterChange):
-    """Before a request is handled, the application is removed from its group.
+    """Removes the application from its consumer group, just before the request is handled.
 
-    That finds a commit at the loss of a partition, and one outside the transaction.
+    This fault finds an application that commits unfinished work when it loses a partition, or that commits offsets
+    outside its transaction.
     """
 
     name = "rebalance"

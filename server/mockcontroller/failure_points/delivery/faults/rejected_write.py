@@ -1,4 +1,4 @@
-"""The writes that fail for good."""
+"""The faults that reject a write with an error that clients do not retry."""
 
 from __future__ import annotations
 
@@ -30,7 +30,10 @@ _BATCH_FORM = re.compile(r"rejected-batch(?:\s+topic=(?P<topic>[\w.{}-]+))?")
 
 
 class RejectedWrite(DeliveryFault):
-    """A Produce request fails with an error that no client retries. That finds a result that is not checked."""
+    """Fails a Produce request with TOPIC_AUTHORIZATION_FAILED, which no client retries.
+
+    This fault finds an application that does not check the result of a send.
+    """
 
     name = "rejected-write"
     effect = "{request} is rejected as unauthorized"
@@ -55,10 +58,11 @@ class RejectedWrite(DeliveryFault):
 
 
 class RejectedBatch(RejectedWrite):
-    """One batch fails its validation, and the broker stores the rest of the request.
+    """Fails one batch of a Produce request with INVALID_RECORD, while the broker stores the other batches.
 
-    After an authorization error, librdkafka rejects the next send too, which can end an application before it commits.
-    This error leaves the producer usable. With ``topic=NAME``, only the Produce requests with that topic are counted.
+    After the authorization error of `RejectedWrite`, librdkafka rejects the next send too, which can end an application
+    before it commits. INVALID_RECORD leaves the producer usable. With ``topic=NAME``, only the Produce requests that
+    write to that topic are counted.
     """
 
     name = "rejected-batch"
@@ -77,17 +81,17 @@ class RejectedBatch(RejectedWrite):
 
     @classmethod
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
-        """Return a case for each topic, since an application may check the results of only some."""
+        """Return a case for each written topic, since an application may check its sends to only some topics."""
         first, second = ({write.topic for write in ledger.writes} for ledger in baseline.ledgers)
         topics = (first & second).difference(*map(list_side_topics, baseline.ledgers))
-        # A stream processor checks the writes to its own topics, so those come last.
+        # A stream processor checks the writes to its state topics itself, so those topics come last.
         names = sorted(topics, key=lambda name: (is_state_topic(name), name))
         faults = [cls.name] if topics and len(first) == 1 else [f"{cls.name} topic={name}" for name in names]
         return [f"{fault}@Produce#1" for fault in faults]
 
     @classmethod
     def rank_required_cases(cls, baseline: Baseline) -> Iterator[tuple[int, str]]:
-        """Many topics must not displace the other faults."""
+        """Rank the first topic's case early and the others late, so that many topics do not displace other faults."""
         names = cls.list_required_cases(baseline)
         return ((_FURTHER_TOPIC_ORDER if index else _FIRST_TOPIC_ORDER, name) for index, name in enumerate(names))
 
@@ -117,7 +121,7 @@ class RejectedBatch(RejectedWrite):
 
 
 class _InvalidBatch(WatchedRequest):
-    """Fails the first batch of a request, or its first for a ``topic``."""
+    """Fails the first batch of a Produce request. If ``topic`` is given, fails the first batch for that topic."""
 
     def __init__(self, words: Mapping[str, Any], traffic: Traffic, topic: str | None) -> None:
         super().__init__({**words, "error": "INVALID_RECORD", "where": self._select_batch})

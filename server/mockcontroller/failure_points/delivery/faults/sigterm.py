@@ -1,4 +1,4 @@
-"""The deployment that stops a service."""
+"""The fault that stops a service with SIGTERM, as a deployment does."""
 
 from __future__ import annotations
 
@@ -13,13 +13,16 @@ from mockcontroller.faults.fault import Fault
 
 
 class Sigterm(DeliveryFault):
-    """While a request is held, a service gets SIGTERM, and then starts again. That finds a commit at shutdown."""
+    """Sends SIGTERM to a service while one of its requests is held, and then starts the service again.
+
+    This fault finds a service that commits unfinished work when it shuts down.
+    """
 
     name = delayed_form = "sigterm"
     effect = "it gets SIGTERM while {request} is held"
     usage = "'sigterm [delay=SECONDS]'"
     default_delay_s = 10.0
-    """Longer than the time for which services commonly flush before they give up."""
+    """The default time for which the request is held. Services commonly give up their final flush sooner."""
     default_apis = ("Produce",)
     needs_service = True
     trigger = "a shutdown during the work"
@@ -45,7 +48,11 @@ class Sigterm(DeliveryFault):
         return add_to_mock(run, held)
 
     async def _deploy(self, run: RunContext, held: HeldRequest) -> None:
-        """Stop the process that waits for a held request. Forwarding that after its exit would hide a loss."""
+        """Send SIGTERM to the process whose request is held, and keep holding the request for the delay.
+
+        If the process exits during the delay, the request is discarded, since forwarding it afterwards would hide a
+        loss. Otherwise the request is forwarded.
+        """
         await held.triggered.wait()
         process = run.state.find_sender(held.request)
         if process.ended.is_set():

@@ -1,4 +1,4 @@
-"""The syntax of ``--faults`` with the faults of the table, and the checks of what they need."""
+"""Parses ``--faults`` with the faults of `table`, and checks that the other options provide what each fault needs."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ class DeliverySpec(FaultSpec):
 
     @classmethod
     def parse(cls, text: str) -> Self:
-        """Also reject a request to which the fault never applies."""
+        """Parse one entry of ``--faults``. Raises `OptionError`, also if the fault never applies to the named API."""
         spec = super().parse(text)
         only_apis = find_class(spec.fault).only_apis
         if only_apis and spec.api not in (None, *only_apis):
@@ -57,7 +57,7 @@ class DeliverySpec(FaultSpec):
 
 
 def _describe_forms(fault_class: type[DeliveryFault]) -> str:
-    """Return what to write in place of a fault with an invalid parameter."""
+    """Return the part of an error message that lists the valid forms of a fault, after an invalid parameter."""
     *other_forms, last_form = fault_class.list_forms()
     return f"expected {', '.join(other_forms)} or {last_form}" if other_forms else f"{last_form} takes no parameters"
 
@@ -76,7 +76,7 @@ def check_admin_faults(text: str) -> None:
 
 
 def check_delivery_faults(text: str, *, is_service: bool, instances: int | None = None) -> None:
-    """Raise `OptionError` if ``--faults`` is invalid for such an application."""
+    """Raise `OptionError` if ``--faults`` is invalid for an application with this ``--service`` and ``--instances``."""
     for fault, fault_class in _iter_entries(text):
         if "stale_read" in split_parameters(fault):
             raise OptionError(f"--faults {fault}: applies only to mock brokers, so omit --real-brokers")
@@ -91,12 +91,12 @@ def check_delivery_faults(text: str, *, is_service: bool, instances: int | None 
 
 
 def check_call_faults(text: str, dependencies: Iterable[Dependency]) -> None:
-    """Raise `OptionError` if ``--faults`` names calls that no option provides."""
+    """Raise `OptionError` if ``--faults`` has a fault at dependency calls, but that dependency is not configured."""
     given_apis = {dependency.api for dependency in dependencies}
     for spec in (spec for specs in DeliverySpec.parse_all(text) for spec in specs):
         fault_class = find_class(spec.fault)
         apis = [spec.api] if spec.api else fault_class.only_apis
-        # As for Kafka's APIs, a list may have a fault that matches nothing, unless it names the point.
+        # As with Kafka's APIs, a fault in the list may match nothing, unless its entry names the API.
         if issubclass(fault_class, CallFault) and given_apis.isdisjoint(apis) and (spec.api or not given_apis):
             options = dict.fromkeys("--output-http" if api == HTTP_API else "--dependency" for api in apis)
             purpose = f" for {spec.api}" if spec.api else ""
@@ -104,7 +104,10 @@ def check_call_faults(text: str, dependencies: Iterable[Dependency]) -> None:
 
 
 def check_shared_cluster(text: str, replica_count: int) -> None:
-    """Raise `OptionError` if ``--faults`` has a fault that a shared cluster with that many replicas cannot have."""
+    """Raise `OptionError` if ``--faults`` has a fault that is impossible in the cluster which all cases share.
+
+    That is a fault that needs more replicas than ``replica_count``, or one that kills the controller.
+    """
     for fault, fault_class in _iter_entries(text):
         if fault_class.without_replicas is not None and replica_count < 2:
             raise OptionError(f"--faults {fault}: needs a second replica, and so --real-brokers 2 or more")
@@ -116,7 +119,10 @@ def check_shared_cluster(text: str, replica_count: int) -> None:
 
 
 def format_names_for_help(*, needs_service: bool) -> str:
-    """List the faults that need real brokers, and either a service or none."""
+    """Return a comma-separated list of the faults that need real brokers, for the help of ``--faults``.
+
+    ``needs_service`` selects either the faults that require ``--service``, or those that do not.
+    """
     classes = [fault_class for fault_class in list_own_classes() if fault_class.needs_service == needs_service]
     return ", ".join(fault_class.usage or fault_class.name for fault_class in classes)
 

@@ -60,16 +60,22 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     Takeover,
     NoFault,
 ]
-"""The default cases at one request run in this order. In a pair, the usual cause of the earlier fault is given."""
+"""All fault classes, in the order in which the default cases at one request are run.
+
+If a case has two faults, the report gives the likely cause from the fault that comes first in this list.
+"""
 
 
 def find_class(fault: str) -> type[DeliveryFault]:
-    """Return the class for an entry of ``--faults`` without its request. Any other entry is left to the mock."""
+    """Return the class that implements ``fault``, an entry of ``--faults`` without the ``@`` and the point.
+
+    For an entry that no class recognizes, this returns `MockAction`, which passes the entry to the mock.
+    """
     return next((fault_class for fault_class in FAULTS if fault_class.recognizes(fault)), MockAction)
 
 
 def list_own_classes() -> list[type[DeliveryFault]]:
-    """Return the faults that need real brokers, since the mock has no such actions."""
+    """Return the fault classes that the mock itself does not implement, and that therefore need real brokers."""
     return [fault_class for fault_class in FAULTS if not issubclass(fault_class, MockAction)]
 
 
@@ -84,6 +90,6 @@ def describe_case(case: Case) -> str:
 
 
 def sort_faults(case: Case) -> list[DeliveryFault]:
-    """Return those that the table has, in its order."""
+    """Return the faults of a case in the order of `FAULTS`, without any whose class is not listed there."""
     faults = list_faults(case)
     return [fault for fault_class in FAULTS for fault in faults if type(fault) is fault_class]

@@ -1,4 +1,4 @@
-"""The settings in which the cluster of an application differs from a plain mock with real brokers."""
+"""The settings in which the cluster for testing an application differs from a plain mock with real brokers."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 _MAX_REPLICAS = 3
 _PARTITIONS = 2
-"""Several partitions expose code that tracks a single offset."""
+"""The default number of partitions for a topic. More than one exposes code that tracks only a single offset."""
 _BROKER_PROPERTIES = (
     # Few partitions start and move quickly.
     "offsets.topic.num.partitions=1",
@@ -27,11 +27,14 @@ _BROKER_PROPERTIES = (
     "replica.fetch.backoff.ms=50",
 )
 _HEARTBEAT_INTERVAL_MS = 500
-"""A member of a consumer or share group learns its assignment from a heartbeat, by default only every 5 s."""
+"""The heartbeat interval that the brokers set for consumer groups and share groups.
+
+A member learns its assignment from a heartbeat, and Kafka's default of 5 s would slow down every run.
+"""
 
 
 def bind_both_loopbacks(plan: Plan) -> Plan:
-    """Return the plan with proxies that hold their ports on 127.0.0.1 and ::1, since localhost stands for either."""
+    """Return the plan with each proxy bound to both 127.0.0.1 and ::1, since localhost may resolve to either."""
     assert plan.real_brokers is not None
     proxies = tuple(proxy._replace(binds_both_loopbacks=True) for proxy in plan.real_brokers.proxies)
     return plan._replace(real_brokers=plan.real_brokers._replace(proxies=proxies))
@@ -50,7 +53,8 @@ def add_defaults(options: Mapping[str, Any]) -> dict[str, Any]:
         "default_replication_factor": min(options["real_brokers"], _MAX_REPLICAS),
         "proxy_brokers": True,
     }
-    # Kafka's sample file has a single partition, with which some losses cannot show.
+    # Kafka's sample properties file sets a single partition, which hides some losses. So a file can only raise these
+    # defaults.
     configured = add_property_options(options)
     for name in ("num_partitions", "default_replication_factor"):
         defaults[name] = max(defaults[name], configured.get(name, 0))

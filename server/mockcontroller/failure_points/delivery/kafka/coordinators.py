@@ -1,6 +1,6 @@
-"""Prepares the coordinators for an attempt, and removes the sessions and groups that it leaves.
+"""Prepares the coordinators for an attempt, and removes the group members and groups that an attempt leaves behind.
 
-Kafka would end a session after 45 seconds by default. Ending it only saves that wait.
+Kafka itself would expire a dead member's session after 45 seconds by default. Removing the member only saves that wait.
 """
 
 from __future__ import annotations
@@ -59,7 +59,8 @@ async def prepare_coordinators(client: DirectClient) -> None:
 async def remove_members(client: DirectClient, requests: Sequence[ReceivedRequest], *, is_alone: bool = True) -> bool:
     """Remove the process that sent these requests from its groups, and return whether it was a member of any.
 
-    If it ``is_alone``, each member counts as its own, also one whose id it has not yet learnt.
+    ``is_alone`` says that no other instance is running. All members of the process's classic groups are then removed,
+    including a member whose id the process had not yet received.
     """
     heartbeats: dict[tuple[str, str], Any] = {}
     for request in requests:
@@ -107,7 +108,8 @@ async def _remove_classic_members(
     coordinator_id = await client.cluster.leadership.find_coordinator(group=group)
     ask = partial(client.request, coordinator_id, accept=_ALREADY_GONE)
     description = await ask(DescribeGroupsRequest(groups=[group]), DescribeGroupsResponse)
-    # Just after a move, the coordinator may not describe the newest members, but it does remove them.
+    # Just after the coordinator has moved, DescribeGroups may omit the newest members, although LeaveGroup can remove
+    # them. So the member ids in the requests are used too.
     joins: list[Any] = [request.body for request in requests if request.api in ("JoinGroup", "SyncGroup")]
     described = description.groups[0].members if is_alone else []
     known = [*described, *(join for join in joins if join.group_id == group and join.member_id)]

@@ -1,4 +1,4 @@
-"""Sends the runner's own requests to the real brokers, past their proxies."""
+"""Sends the runner's own requests directly to the real brokers, bypassing their proxies."""
 
 from __future__ import annotations
 
@@ -29,7 +29,11 @@ _RETRIABLE_CODES = frozenset(code for code in ErrorCode if code.retriable)
 
 
 class DirectClient:
-    """A client of the inter-broker listeners. A call that takes over `TIMEOUT_S` raises TimeoutError."""
+    """The runner's Kafka client, which connects to the inter-broker listeners and so bypasses the proxies.
+
+    A method raises TimeoutError if it takes longer than `TIMEOUT_S`, and `ClusterStateError` if a broker is down or
+    returns an error that is not retriable.
+    """
 
     def __init__(self, cluster: Cluster) -> None:
         assert cluster.plan.real_brokers is not None
@@ -42,14 +46,14 @@ class DirectClient:
         return self.cluster.state.committed
 
     def get_topic(self, name: str) -> Topic:
-        """Return a topic, or raise `ClusterStateError`."""
+        """Return the topic with this name, or raise `ClusterStateError` if it does not exist."""
         topic = self.image.topics.find(name)
         if topic is None:
             raise ClusterStateError(f"the application has deleted the topic {name}")
         return topic
 
     def find_topics(self, names: Collection[str]) -> list[Topic]:
-        """Return those that exist. The application may have deleted some."""
+        """Return the existing topics among these names. The application may have deleted some."""
         topics = map(self.image.topics.find, sorted(names))
         return [topic for topic in topics if topic is not None]
 
@@ -60,10 +64,10 @@ class DirectClient:
     async def request(
         self, broker: int | Callable[[], int], request: Message, response_class: type[M], accept: Collection[int] = ()
     ) -> M:
-        """Send a request until its response has no errors other than those to ``accept``.
+        """Send a request, and retry until the response has no error codes other than those in ``accept``.
 
-        ``broker`` is an id, or a function that returns one before each try. Raises `ClusterStateError` for an error
-        that is not retriable.
+        ``broker`` is a broker id, or a function that returns the id before each try. Raises `ClusterStateError` for an
+        error that is not retriable.
         """
         api = request.NAME.removesuffix("Request")
         outcome = "no response"

@@ -18,9 +18,9 @@ if TYPE_CHECKING:
 async def read_committed_offsets(
     client: DirectClient, groups: Collection[str], *, waits: bool = True
 ) -> dict[Partition, int]:
-    """Return the offsets of the groups. If several have one for a partition, the lowest counts.
+    """Return the committed offset of each partition. If several of the groups have one, the lowest is returned.
 
-    With ``waits``, this first waits for the end of any transaction that has offsets.
+    With ``waits``, this first waits for the end of any open transaction that has pending offsets.
     """
     offsets: dict[Partition, int] = {}
     for group in groups:

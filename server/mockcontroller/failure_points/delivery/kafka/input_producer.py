@@ -34,18 +34,21 @@ if TYPE_CHECKING:
 
 _TIMEOUT_MS = 30_000
 _BATCH_BYTES = 16 * 1024
-"""The default of a producer."""
+"""The size of a batch of input, which is the default batch.size of a producer."""
 _LARGE_BATCH_BYTES = 512 * 1024
-"""Half of what a broker and a consumer accept by default."""
+"""The size of a batch in a backlog, which is half of what a broker and a consumer accept by default."""
 _TRANSACTIONAL_ID = "every-fault-input"
 
-# These versions have the first transaction protocol, so they do not depend on transaction.version.
+# These API versions use the original transaction protocol, so they work with any transaction.version.
 _PRODUCE_VERSION = 9
 _TRANSACTION_VERSION = 3
 
 
 class InputProducer:
-    """An idempotent producer, so that no retry stores an input twice. Its calls raise as those of `DirectClient` do."""
+    """The runner's producer for input records. The producer is idempotent, so that no retry stores an input twice.
+
+    The methods raise the errors of `DirectClient`.
+    """
 
     def __init__(self, client: DirectClient, *, is_transactional: bool = False) -> None:
         self._client = client
@@ -54,7 +57,10 @@ class InputProducer:
         self._sequences: Counter[Partition] = Counter()
 
     async def write(self, name: str, index: int, records: Sequence[InputRecord]) -> int:
-        """Append records, and return the offset after the last. Raises `OptionError` if one is too large."""
+        """Append records to a partition, and return the offset after the last record, or 0 if there are no records.
+
+        Raises `OptionError` if a record is too large.
+        """
         offsets = await self._write_batches(name, index, records, _BATCH_BYTES)
         return offsets[-1] + 1 if offsets else 0
 
@@ -81,17 +87,20 @@ class InputProducer:
         return offsets
 
     async def repeat_first_records(self, name: str) -> None:
-        """Append a copy of its first record to each partition. The application is known to accept those."""
+        """Append to each partition of a topic a copy of that partition's first record.
+
+        Existing records are repeated because the application is known to accept them.
+        """
         topic = self._client.get_topic(name)
         for index in topic.partitions:
-            part, _ = await TopicReader(self._client).read_chunk(topic, index, offset=0)
-            for first in part.records[:1]:
+            chunk, _ = await TopicReader(self._client).read_chunk(topic, index, offset=0)
+            for first in chunk.records[:1]:
                 first.offset = 0
                 await self._append(name, index, [first])
 
     @asynccontextmanager
     async def open_transaction(self, name: str) -> AsyncIterator[None]:
-        """Commit the writes of the block, which puts a marker into each partition of their topic."""
+        """Run the block in a transaction and commit it, which puts a marker into each partition of the topic."""
         identity = await self._initialize()
         coordinator_id = await self._find_coordinator()
         topics = [AddPartitionsToTxnTopic(name=name, partitions=list(self._client.get_topic(name).partitions))]
@@ -147,7 +156,7 @@ class InputProducer:
 
 
 def _split_into_batches(records: Sequence[InputRecord], max_bytes: int) -> Iterator[list[InputRecord]]:
-    """Yield batches of about that size. A large record stands alone."""
+    """Yield the records in batches of about ``max_bytes``. A record that is larger gets a batch of its own."""
     batch: list[InputRecord] = []
     size = 0
     for record in records:

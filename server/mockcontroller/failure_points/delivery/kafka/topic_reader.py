@@ -28,7 +28,10 @@ if TYPE_CHECKING:
     from kafkaproto.messages.fetch_response import PartitionData
 
 EndOffsets = dict[tuple["UUID", int], int]
-"""The log end offsets, by topic id and partition. The high watermark may lack records with acks below all."""
+"""The log end offsets, by topic id and partition.
+
+The high watermark is not used, because it may not yet cover records that were written with acks=0 or acks=1.
+"""
 
 _FETCH_BYTES = 2**20
 _FETCH_WAIT_MS = 50
@@ -36,7 +39,11 @@ _EARLIEST_TIMESTAMP = -2
 
 
 class LogChunk(NamedTuple):
-    """The committed records of a Fetch response, the offsets that compaction has removed, and the next to fetch."""
+    """The result of one Fetch by the topic reader.
+
+    ``records`` are the committed records, ``gaps`` are the offsets that compaction has removed, and ``next_offset`` is
+    where the next Fetch starts.
+    """
 
     records: list[Record]
     gaps: set[int]
@@ -56,13 +63,13 @@ class PartitionLog(NamedTuple):
 
 
 class TopicReader:
-    """Reads topics past the proxies. Its calls raise as those of `DirectClient` do."""
+    """Reads topics directly from the brokers, bypassing the proxies. The methods raise the errors of `DirectClient`."""
 
     def __init__(self, client: DirectClient) -> None:
         self._client = client
 
     async def list_end_offsets(self, topics: Iterable[Topic]) -> EndOffsets:
-        """Return the end offsets of the partitions that real brokers have."""
+        """Return the log end offsets of these topics, for each partition that has a replica on a real broker."""
         end_offsets = {}
         for topic in topics:
             for indexes in self._group_by_replicas(topic):
@@ -79,9 +86,10 @@ class TopicReader:
                 return
 
     async def read_committed(self, topic: Topic, since: EndOffsets, *, waits: bool) -> dict[int, PartitionLog]:
-        """Return each partition from the offsets ``since`` on. Raises `BatchError`.
+        """Return the committed records of each partition, starting at its offset in ``since`` or else at 0.
 
-        With ``waits``, this waits for the end of any open transaction. Otherwise it reads only up to the first.
+        With ``waits``, this waits for the end of any open transaction. Otherwise it reads only up to the first open
+        transaction. Raises `BatchError` if a batch cannot be decoded.
         """
         logs = {}
         for (topic_id, index), end_offset in sorted((await self.list_end_offsets([topic])).items()):
@@ -90,9 +98,10 @@ class TopicReader:
         return logs
 
     async def read_chunk(self, topic: Topic, index: int, offset: int) -> tuple[LogChunk, int]:
-        """Return the next committed records without waiting, and the log start offset if it is above ``offset``, or 0.
+        """Fetch once from ``offset``, without waiting for open transactions, and return the chunk and a start offset.
 
-        Raises `BatchError`.
+        The start offset is the partition's log start offset if the records at ``offset`` have been deleted, and
+        otherwise 0. Raises `BatchError` if a batch cannot be decoded.
         """
         response = await self._fetch(topic, index, offset)
         start_offset = 0
@@ -108,9 +117,9 @@ class TopicReader:
         start_offset = 0
         deadline = trio.current_time() + TIMEOUT_S
         while offset < end_offset:
-            part, later_start = await self.read_chunk(topic, index, offset)
+            chunk, later_start = await self.read_chunk(topic, index, offset)
             start_offset = max(start_offset, later_start)
-            if part.next_offset > offset:
+            if chunk.next_offset > offset:
                 deadline = trio.current_time() + TIMEOUT_S
             elif not waits:
                 return PartitionLog(records, gaps, start_offset, has_open_transaction=True)
@@ -118,13 +127,16 @@ class TopicReader:
                 raise TimeoutError(
                     f"{topic.name}-{index} is not committed beyond offset {offset} after {TIMEOUT_S:g} s"
                 )
-            records += part.records
-            gaps |= part.gaps
-            offset = part.next_offset
+            records += chunk.records
+            gaps |= chunk.gaps
+            offset = chunk.next_offset
         return PartitionLog(records, gaps, start_offset)
 
     def _group_by_replicas(self, topic: Topic) -> Iterable[list[int]]:
-        """Group the partitions that have the same leader, and keep it in common if preferred leaders are elected."""
+        """Group the partitions by their leader and replica list, so that one request can serve each group.
+
+        Partitions with the same replica list still share a leader after an election of the preferred leaders.
+        """
         groups = defaultdict(list)
         for index, partition in topic.partitions.items():
             if self._client.cluster.real_brokers.keys() & partition.replicas:
@@ -161,7 +173,7 @@ def decode_committed(partition: PartitionData, offset: int) -> LogChunk:
     aborted_producer_ids: set[int] = set()
     records: list[Record] = []
     gaps: set[int] = set()
-    # A response may end inside a batch, which the next one then has.
+    # A response may end in the middle of a batch. The next response then has the whole batch.
     with suppress(BatchCutShortError):
         for batch in iter_batches(partition.records or b""):
             batch_records = batch.records()

@@ -26,7 +26,7 @@ _CLUSTER_DEFAULT = -1
 
 
 class TopicAccess:
-    """The topics of the cluster. Its calls raise as those of `DirectClient` do."""
+    """Lists, creates and deletes the cluster's topics. The methods raise the errors of `DirectClient`."""
 
     def __init__(self, client: DirectClient) -> None:
         self._client = client
@@ -37,7 +37,10 @@ class TopicAccess:
         return set(self._client.image.topics.names()).difference(COORDINATOR_TOPICS)
 
     def keep_definitions(self) -> set[str]:
-        """Let `create` give the current topics their partitions, replicas and configs again. Returns their names."""
+        """Remember the partition count, replication factor and configs of each existing topic, and return the names.
+
+        If one of these topics is deleted, `create` recreates it with the same settings.
+        """
         for name in self.list_names():
             partitions = self._client.get_topic(name).partitions
             configs = self._client.image.configs.get(Resource(ConfigResourceType.TOPIC, name), {})
@@ -65,7 +68,10 @@ class TopicAccess:
         await self._client.request(self._find_any, request, DeleteTopicsResponse, accepted)
 
     async def delete_records(self, name: str, index: int, offset: int) -> bool:
-        """Raise the start of a partition, as retention does. Returns False if its cleanup.policy forbids that."""
+        """Delete a partition's records before ``offset``, as retention does.
+
+        Returns False if the topic's cleanup.policy forbids the deletion.
+        """
         partitions = [DeleteRecordsPartition(partition_index=index, offset=offset)]
         request = DeleteRecordsRequest(
             topics=[DeleteRecordsTopic(name=name, partitions=partitions)], timeout_ms=_TIMEOUT_MS

@@ -22,7 +22,7 @@ _FENCING_TIMEOUT_MS = 1
 
 
 class Transaction(NamedTuple):
-    """One transaction. The next of the same id has another epoch or start."""
+    """Identifies one transaction. The next one with the same transactional id has another epoch or start time."""
 
     transactional_id: str
     producer_epoch: int
@@ -30,7 +30,7 @@ class Transaction(NamedTuple):
 
 
 async def find_open_transactions(client: DirectClient, transactional_ids: Iterable[str]) -> set[Transaction]:
-    """Return the transactions of these ids that nobody has committed or aborted yet."""
+    """Return the transactions with these transactional ids that are neither committed nor aborted yet."""
     transactions = set()
     for transactional_id in transactional_ids:
         coordinator_id = await client.cluster.leadership.find_coordinator(transactional_id=transactional_id)
@@ -43,7 +43,7 @@ async def find_open_transactions(client: DirectClient, transactional_ids: Iterab
 
 
 async def fence_producer(client: DirectClient, transactional_id: str) -> None:
-    """Abort the open transaction of an id, as its timeout would."""
+    """Abort the open transaction of a transactional id by fencing its producer, as the transaction's timeout would."""
     coordinator_id = await client.cluster.leadership.find_coordinator(transactional_id=transactional_id)
     request = InitProducerIdRequest(transactional_id=transactional_id, transaction_timeout_ms=_FENCING_TIMEOUT_MS)
     await client.request(coordinator_id, request, InitProducerIdResponse, _UNKNOWN_ID)

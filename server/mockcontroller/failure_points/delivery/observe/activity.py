@@ -1,4 +1,4 @@
-"""Counts what one process does, so that a watch can tell when it has last done anything."""
+"""Counts the requests of one process, so that the runner can tell when the process was last active."""
 
 from __future__ import annotations
 
@@ -12,19 +12,19 @@ _WRITE_APIS = frozenset(
 
 
 class Activity:
-    """The counters of one process. Heartbeats, empty fetches and repeated commits are no reads or writes."""
+    """Counts the reads and writes of one process. Heartbeats, empty fetches and repeated commits count as neither."""
 
     def __init__(self) -> None:
         self.request_count = 0
         self.poll_count = 0
         self.reads: Counter[str] = Counter()
-        """By topic, the fetches with records and the commits of new offsets."""
+        """For each topic, the number of fetches that returned records, plus the number of commits of new offsets."""
         self.writes: Counter[str] = Counter()
-        """By topic, the batches that were sent, and their acknowledgements."""
+        """For each topic, the number of batches that were sent, plus the number of batches that were acknowledged."""
         self.pending_count = 0
-        """The requests that store records, offsets or a transaction's state, and have no response yet."""
+        """The number of requests that store records, offsets or a transaction's state, and have no response yet."""
         self.unacknowledged_count = 0
-        """The batches that are pending or have failed."""
+        """The number of sent batches that still wait for their acknowledgement or have failed."""
 
     def begin_request(self, api: str) -> None:
         """Count a request that has arrived."""

@@ -1,4 +1,4 @@
-"""The commits that have taken effect, so that a loss can name the one that has passed its input."""
+"""Records the offset commits that took effect, so that the report can name the commit that passed a lost record."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ class CommitExtent(NamedTuple):
     committed_count: int
 
     def exceeds(self, stored_count: int) -> bool:
-        """Return whether the commits cover more than that many records, or all that were fetched."""
+        """Return whether the commits cover more than ``stored_count`` records, or cover all fetched records."""
         return self.committed_count > stored_count or 0 < self.fetched_count <= self.committed_count
 
 
@@ -28,19 +28,26 @@ class CommitLog:
         self._pending: dict[tuple[int, int], list[Commit]] = defaultdict(list)
 
     def add(self, commit: Commit, producer: tuple[int, int] | None = None) -> None:
-        """Add a commit. That of a transactional ``producer``, which is an id and an epoch, has no effect yet."""
+        """Add an offset commit that a broker has accepted.
+
+        For a commit in a transaction, ``producer`` is the producer's id and epoch. That commit takes effect only when
+        `end_transaction` commits the transaction.
+        """
         commits = self.effective if producer is None else self._pending[producer]
         commits.append(commit)
 
     def end_transaction(self, producer: tuple[int, int], *, is_committed: bool) -> None:
-        """Apply or discard the commits of a producer."""
+        """Apply the offset commits of a producer's transaction if it was committed, and otherwise discard them."""
         commits = self._pending.pop(producer, [])
         if is_committed:
             self.effective += commits
 
     @property
     def has_unrepeated_work(self) -> bool:
-        """Whether a transaction that has not ended has offsets beyond those that have taken effect."""
+        """Whether an unfinished transaction has offsets beyond the commits that have taken effect.
+
+        If so, no later process has yet repeated and committed the work of that transaction.
+        """
         pending = [commit for commits in self._pending.values() for commit in commits if commit.offsets]
         return not all(map(self._is_covered, pending))
 

@@ -11,17 +11,20 @@ if TYPE_CHECKING:
 
 _END_POLL_COUNT = 3
 _END_POLL_S = 10.0
-"""Longer than a reader takes from finding records to fetching them."""
+"""How long a reader must poll the end offsets without a Fetch to count as waiting for new records.
+
+This is longer than a reader takes from finding records to fetching them.
+"""
 
 
 class Positions:
-    """The positions and groups of one run."""
+    """Tracks where the application's consumers fetch and commit during one run, and which groups they use."""
 
     def __init__(self) -> None:
         self.fetch_offsets: dict[Partition, int] = {}
-        """The next offset that the newest process would fetch."""
+        """For each partition, the next offset that the newest process would fetch."""
         self.start_offsets: dict[Partition, dict[str, int]] = defaultdict(dict)
-        """The offset of the first Fetch on each connection, in their order."""
+        """For each partition, the offset of the first Fetch on each connection, in the order of arrival."""
         self.groups: dict[str, set[str]] = defaultdict(set)
         """By topic, the groups whose offsets were requested or committed."""
         self.committing_groups: dict[str, set[str]] = defaultdict(set)
@@ -29,10 +32,10 @@ class Positions:
         self.shared_topics: set[str] = set()
         """The topics that a share group reads."""
         self.advances: Counter[str] = Counter()
-        """By topic, how often a fetch or commit went beyond all earlier ones."""
+        """For each topic, how often a fetch or a commit reached a higher offset than all earlier ones."""
         self.delivery_count = 0
         self.served_partitions: set[Partition] = set()
-        """Those from which the newest process has got records."""
+        """The partitions from which the newest process has received records."""
         self._end_poll_times: dict[Partition, list[float]] = defaultdict(list)
         self._refetched_topics: set[str] = set()
         self._delivered_ends: dict[Partition, int] = {}
@@ -40,7 +43,11 @@ class Positions:
 
     @property
     def consumed_topics(self) -> set[str]:
-        """The topics that a group reads. A changelog has no group, and a monitor of lag does not fetch."""
+        """The topics that the application fetches as a member of a group.
+
+        This excludes a changelog, which is read without a group, and a topic whose lag is only monitored, which is not
+        fetched.
+        """
         return {topic for topic, _ in self.start_offsets if self.groups.get(topic)} | self.shared_topics
 
     @property
@@ -53,19 +60,20 @@ class Positions:
         return not self._refetched_topics.isdisjoint({*input_topics, *self.consumed_topics})
 
     def begin_process(self) -> None:
-        """Forget what holds only for one process."""
+        """Forget the fetch positions and end-offset polls of the previous process, since a new process is starting."""
         self.fetch_offsets.clear()
         self.served_partitions.clear()
         self._end_poll_times.clear()
 
     def record_end_poll(self, partition: Partition, now: float) -> None:
-        """Note a request for the end offset."""
+        """Record that the application has requested the end offset of a partition."""
         self._end_poll_times[partition].append(now)
 
     def waits_at_end(self, partition: Partition, seconds: float = _END_POLL_S) -> bool:
-        """Whether the newest process has polled a partition's end for that long, and never fetched, as Spark does.
+        """Whether the newest process has polled a partition's end offset for ``seconds`` without ever fetching.
 
-        With a group, those polls rather come from a monitor of its lag.
+        Spark waits for new records in this way. If a group reads the topic, the result is False, because the polls then
+        more likely come from a lag monitor.
         """
         topic, _ = partition
         times = self._end_poll_times[partition]
@@ -92,7 +100,10 @@ class Positions:
         self.fetch_offsets[partition] = offsets.stop
 
     def record_commit(self, group: str, partition: Partition, offset: int) -> bool:
-        """Note a commit request, and return whether it is progress. An idle auto-commit repeats its offsets."""
+        """Record a commit request, and return whether its offset is higher than the group's earlier ones.
+
+        An idle consumer with auto-commit repeats the same offsets, which is not progress.
+        """
         topic, _ = partition
         self.groups[topic].add(group)
         self.committing_groups[topic].add(group)

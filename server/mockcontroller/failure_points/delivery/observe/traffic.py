@@ -1,7 +1,7 @@
 """Records what passes the proxies during a run: writes and their acknowledgements, fetched records, and commits.
 
-The request history cannot serve for this, since it has no responses, and keeps only the newest records. The bodies have
-the type ``Any``, since the versions that Kafka 4 removed have classes of their own.
+The mock's request history cannot serve for this, since it has no responses, and keeps only the newest requests. The
+message bodies have the type ``Any``, since the API versions that Kafka 4 removed have classes of their own.
 """
 
 from __future__ import annotations
@@ -40,18 +40,21 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.observe.second_connections import SecondConnections
 
 _WirePartition = tuple[str, "UUID | None", int]
-"""A partition as a message has it. Either the topic's name or its id is empty, depending on the version."""
+"""A partition as a request or response identifies it: topic name, topic id and index.
+
+Depending on the API version, either the name or the id is empty.
+"""
 _Producer = tuple[int, int]
 """A producer's id and epoch."""
 
 _ACCEPT = 1
 _REJECT = 3
-"""After these two types of acknowledgement, a share group does not get the record again."""
+"""After an acknowledgement of the type `_ACCEPT` or `_REJECT`, a share group does not get the record again."""
 
 
 @dataclass
 class SentBatch:
-    """A `Write` whose records are still encoded, so that the proxy spends no time on them."""
+    """A batch that the application has sent. Unlike in a `Write`, the records stay encoded, to keep the proxy fast."""
 
     topic: str
     partition: int
@@ -66,7 +69,10 @@ class SentBatch:
     end_time: float = 0.0
 
     def list_records(self) -> list[Record]:
-        """Return the records, or none if they cannot be decoded. The ledger reports such a topic as not checked."""
+        """Return the decoded records, or an empty list if they cannot be decoded.
+
+        The ledger reports a topic with an undecodable batch as not checked.
+        """
         try:
             return [record for batch in iter_batches(self.data, legacy=True) for record in batch]
         except BatchError:
@@ -82,19 +88,19 @@ class Traffic:
         """The offsets of each batch that the application got."""
         self.fetches: list[Fetch] = []
         self.deliveries: set[Point] = set()
-        """The requests that have returned records."""
+        """The Fetch and ShareFetch requests whose responses have delivered records to the application."""
         self.share_acknowledged: dict[Partition, set[int]] = defaultdict(set)
         """The offsets that a share consumer has accepted or rejected."""
         self.written_counts: Counter[str] = Counter()
-        """By topic, the records that were acknowledged, or sent with acks=0."""
+        """For each topic, the number of records that were acknowledged, or sent with acks=0."""
         self.share_lock_s = 0.0
         """How long a broker withholds a record that a share consumer has acquired."""
         self.positions = Positions()
         self.commits = CommitLog()
         self.activity = Activity()
-        """That of the newest process, and of any second instance since its start."""
+        """The activity counters since the newest process started. They include the requests of any second instance."""
         self.second: SecondConnections | None = None
-        """Those of the second instance's newest process."""
+        """The connections of the second instance's newest process, or ``None`` if no second instance has started."""
         self._get_topics = get_topics
         self._attempt = -1
         self._running_attempt: int | None = None
@@ -116,14 +122,15 @@ class Traffic:
 
     @property
     def has_early_commit(self) -> bool:
-        """Whether commits cover all that was fetched, or more records than were acknowledged.
+        """Whether the commits cover all fetched records, or more records than the brokers have acknowledged as written.
 
-        While a write is held, that suggests a commit of its input. It proves none, since the application may filter.
+        While a write is held, that suggests that the application has committed the input of the held write. It is no
+        proof, since the application may filter its input.
         """
         return self.measure_commits().exceeds(self._acknowledged_count)
 
     def measure_commits(self) -> CommitExtent:
-        """Return how many of the fetched records the commits cover so far."""
+        """Return how many records the application has fetched so far, and how many of them its commits cover."""
         fetched_count = 0
         committed_count = sum(map(len, self.share_acknowledged.values()))
         for partition, batches in self.fetched.items():
@@ -290,7 +297,7 @@ class Traffic:
                 yield partition, commit.committed_offset
 
     def _record_broker_state(self, api: str, build_commit: Callable[..., Commit], request: Any, response: Any) -> None:
-        """Record commits and locks, which hold at the broker even if the application gets no response."""
+        """Record commits and share-group locks, which take effect at the broker even if the response is lost."""
         match api:
             case "OffsetCommit" | "TxnOffsetCommit":
                 producer = (request.producer_id, request.producer_epoch) if api == "TxnOffsetCommit" else None
@@ -333,7 +340,7 @@ class Traffic:
                 yield (name, partition.partition_index), partition
 
     def find_name(self, topic: Any) -> str:
-        """Return the name of a message's topic, or else its id as text."""
+        """Return the name of a topic in a request or response. For an unknown topic id, return the id as text."""
         name: str = getattr(topic, "name", "") or getattr(topic, "topic", "")
         topic_id: Any = getattr(topic, "topic_id", "")
         return name or self._get_topics().get(topic_id, str(topic_id))

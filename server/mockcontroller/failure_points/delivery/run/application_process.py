@@ -1,4 +1,4 @@
-"""One process of the application, and what the runner or a fault has done to it."""
+"""One process of the application, and what the runner or a fault has done to that process."""
 
 from __future__ import annotations
 
@@ -14,14 +14,14 @@ _ABORT_GRACE_S = 2.0
 
 
 class ApplicationProcess(ClientProcess):
-    """The process of one attempt. It counts as hung after ``timeout`` seconds."""
+    """The process of one attempt. The process counts as hung after ``timeout`` seconds."""
 
     def __init__(self, timeout: float) -> None:
         super().__init__(timeout)
         self.ended = trio.Event()
-        """Set by the run's state, once no response can reach the process."""
+        """Set by `RunState` once the process has ended, so that no response can reach the process any more."""
         self.signal_time: float | None = None
-        """When it has got SIGTERM, in seconds since 1970."""
+        """When the process was first sent SIGTERM, in seconds since 1970."""
         self._timeout = timeout
         self._suspension_count = 0
         self._has_crashed = False
@@ -31,22 +31,22 @@ class ApplicationProcess(ClientProcess):
 
     @property
     def has_crashed(self) -> bool:
-        """Whether a fault has killed it."""
+        """Whether a fault has killed the process."""
         return self._has_crashed
 
     @property
     def was_deployed(self) -> bool:
-        """Whether a fault has sent it SIGTERM."""
+        """Whether a fault has sent SIGTERM to the process, as a deployment does."""
         return self._was_deployed
 
     @property
     def was_aborted(self) -> bool:
-        """Whether the runner has ended it, since the run cannot succeed."""
+        """Whether the runner has ended the process early, because the run cannot succeed."""
         return self._was_aborted
 
     @property
     def has_ended_in_hold(self) -> bool:
-        """Whether it has ended while a crash held its request."""
+        """Whether the process ended before a crash fault could kill it, while that fault was holding its request."""
         return self._has_ended_in_hold
 
     def terminate(self, grace_s: float) -> None:
@@ -55,39 +55,53 @@ class ApplicationProcess(ClientProcess):
         super().terminate(grace_s)
 
     def crash(self) -> None:
-        """Kill it. The proxy runs in this event loop, so it dies before it can react to its closed connection."""
+        """Kill the process, to simulate a crash.
+
+        The proxy runs in the same event loop as this method, so the process dies before it can react to its closed
+        connection.
+        """
         self._has_crashed = True
         self.scope.cancel()
 
     def crash_unless_ended(self) -> None:
-        """Kill it, unless it has ended during the hold."""
+        """Kill the process after a fault has held its request. If the process has already ended, only record that."""
         if self.ended.is_set():
             self._has_ended_in_hold = True
         else:
             self.crash()
 
     def deploy(self, hold_s: float) -> None:
-        """Stop it as a deployment does. The time for which its request is held does not count against its shutdown."""
+        """Stop the process with SIGTERM, as a deployment does.
+
+        A fault holds a request of the process for ``hold_s`` seconds. That time is added to the shutdown timeout.
+        """
         self._was_deployed = True
         self.terminate(hold_s + SHUTDOWN_TIMEOUT_S)
 
     def abort(self) -> None:
-        """End it with SIGTERM, which reaches a service in a container too."""
+        """End the process of a run that cannot succeed. This uses SIGTERM, which also reaches a container."""
         self._was_aborted = True
         self.terminate(_ABORT_GRACE_S)
 
     def allow_for_hold(self, hold_s: float) -> None:
-        """Extend its shutdown. A service may send a request only then, and must not be killed for its hold."""
+        """If the process is shutting down, give it ``hold_s`` seconds plus the whole shutdown timeout to exit.
+
+        A service may send a request only during its shutdown. It must not be killed for being slow while a fault holds
+        that request.
+        """
         if self.is_terminating:
             self.terminate(hold_s + SHUTDOWN_TIMEOUT_S)
 
     def suspend_timeout(self) -> None:
-        """Let it run without a limit until as many calls of `restart_timeout`."""
+        """Remove the time limit of the process, until each suspension has been ended by a `restart_timeout`."""
         self._suspension_count += 1
         self.scope.relative_deadline = math.inf
 
     def restart_timeout(self) -> None:
-        """Give it the whole time again, for its work or its shutdown."""
+        """End one suspension of the time limit. After the last one, the time limit starts again from zero.
+
+        The limit is the shutdown timeout if the process is shutting down, and otherwise the timeout for its work.
+        """
         self._suspension_count = max(self._suspension_count - 1, 0)
         if self._suspension_count:
             return

@@ -1,4 +1,4 @@
-"""Writes the input of a run, at once or in parts, and keeps what the ledger must know about that."""
+"""Writes the input of a run, at once or in parts, and records for the ledger what was written and deleted."""
 
 from __future__ import annotations
 
@@ -24,9 +24,12 @@ if TYPE_CHECKING:
 
 
 class InputFeed:
-    """The ``records`` of each topic, by its real name. Its calls need the cluster's lock, and raise as the client's do.
+    """Writes the input records of one run to their topics.
 
-    Only the ``staged_topics`` follow the ``arrival``. A lookup table is written whole.
+    ``records`` has the records by the real name of their topic. Only the ``staged_topics`` are written in parts, as
+    ``arrival`` plans. Any other topic is a lookup table, and is written all at once.
+
+    The caller of each method must hold the cluster lock of `RunState`. The methods raise the errors of `DirectClient`.
     """
 
     def __init__(
@@ -37,15 +40,21 @@ class InputFeed:
         staged_topics: Collection[str],
     ) -> None:
         self.part_count = 0
-        """The number of parts that are written."""
+        """The number of parts of the input that have been written so far."""
         self.bad_keys: set[bytes] = set()
         self.offsets_at_expiry: Mapping[Partition, int] | None = None
-        """The committed offsets when records were deleted, if the service commits any."""
+        """The committed offsets at the time when `expire` deleted records.
+
+        ``None`` if `expire` has not run, or if the service does not commit offsets to Kafka.
+        """
         self.deleted: dict[Partition, list[Record]] = {}
         self.written_counts: Counter[str] = Counter()
-        """By topic, the records that are written, without the bad ones."""
+        """The number of records written to each topic, not counting those that the situation ``bad-record`` adds."""
         self.originals: dict[Place, Place] = {}
-        """For each written copy, the place of its original. The topics have placeholders."""
+        """Maps the topic, partition and offset of each written copy to those of the input that it was copied from.
+
+        The topic names contain placeholders, and are not the real names of this run.
+        """
         self._client = client
         self._records = records
         self._arrival = arrival
@@ -66,13 +75,16 @@ class InputFeed:
         return partitions
 
     async def write_whole_topics(self) -> None:
-        """Write the topics that are not staged, unless that is done. Raises as `write_until` does."""
+        """Write all records of the lookup tables, unless they are already written. Raises as `write_until` does."""
         for name in sorted(self._records.keys() - self._staged_topics):
             if name not in self.written_counts:
                 await self._write(self._producer, name, range(PART_COUNT))
 
     async def write_until(self, part_count: int) -> None:
-        """Write the parts that are missing from that many. Raises ``OptionError`` if a record is too large."""
+        """Write further parts of the input, until the first ``part_count`` parts are in their topics.
+
+        Raises ``OptionError`` if a record is too large.
+        """
         await self.write_whole_topics()
         if part_count <= self.part_count:
             return
@@ -84,7 +96,7 @@ class InputFeed:
         self.part_count = part_count
 
     async def write_copies(self, name: str, copies: Sequence[Copy], settings: DeliverySettings) -> None:
-        """Append copies to a topic. Raises as `write_until` does."""
+        """Append copies of input records to the topic ``name``. Raises as `write_until` does."""
         partition_count = len(self._partitions[name])
         copies_by_partition = defaultdict(list)
         for copy in copies:
@@ -98,14 +110,18 @@ class InputFeed:
                 self.originals[record.topic, index, offset] = original.place
 
     def _build_copy(self, name: str, copy: Copy) -> InputRecord:
-        """Return the record of a copy, with the timestamp that the whole input shares."""
+        """Return the record to write for a copy. The record has the same timestamp as all other input records."""
         entry = copy.record.entry
         return self._records[name][0]._replace(key=entry.key, value=entry.value, headers=entry.headers)
 
     async def expire(self, committed_offsets: Mapping[Partition, int] | None) -> bool:
-        """Delete what is written, and one further record. Returns False if compaction rules that out for all topics.
+        """Simulate retention: move the log start offset of the input partitions past any offset that is committed.
 
-        That record is a copy and no input. So each input is still due, and even a count can be compared.
+        For each partition that has input still to come, this writes one extra record, and then deletes all records up
+        to and including the extra one. The extra record only repeats an earlier one, and does not count as input. So
+        every real input is still expected in the output, and even an output that is a count can be compared.
+
+        Returns False if nothing was deleted, as when all topics are compacted and forbid the deletion.
         """
         self.offsets_at_expiry = committed_offsets
         access = TopicAccess(self._client)
@@ -121,7 +137,7 @@ class InputFeed:
         return bool(self.deleted)
 
     def restore(self, partition: Partition, log: PartitionLog) -> PartitionLog:
-        """Return a partition with the records that `expire` has deleted."""
+        """Return the log of a partition with the records put back that `expire` has deleted."""
         if partition not in self.deleted:
             return log
         return log._replace(records=[*self.deleted[partition], *log.records], start_offset=0)
@@ -132,7 +148,8 @@ class InputFeed:
             async with producer.open_transaction(name):
                 await self._write(producer, name, [part_index])
             if part_index == 1:
-                # A second marker makes a gap of two offsets, for code that allows for one.
+                # An empty transaction adds a second marker. The gap of two offsets exposes code that tolerates a gap of
+                # only one.
                 async with producer.open_transaction(name):
                     pass
 

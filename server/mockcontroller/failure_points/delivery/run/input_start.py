@@ -1,7 +1,8 @@
-"""Gets the input to a consumer that starts at the latest offset, as most clients do by default.
+"""Makes sure that a consumer gets the input even if it starts at the latest offset, as most clients do by default.
 
-The input is usually there before the application starts. If the first run skips it, later runs find offset 0 committed
-for their groups. If that does not help, as with a random group, the input is written once they fetch.
+Normally the input is written before the application starts. If the first run skips that input, the runner commits
+offset 0 for the application's groups before each later run. If that does not help, as with a random group id, the
+runner writes the input only once the application has begun to fetch.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ if TYPE_CHECKING:
 
 
 def find_skipped_topics(positions: Positions, end_offsets: Mapping[Partition, int]) -> set[str]:
-    """Return the topics that a consumer has begun to read at their ``end_offsets``."""
+    """Return the topics whose existing records a consumer has skipped, by starting at the ``end_offsets``."""
     topics = set()
     for (topic, index), end_offset in end_offsets.items():
         # Each group has a connection of its own. Any further connection resumes where an earlier one has ended.
@@ -29,13 +30,13 @@ def find_skipped_topics(positions: Positions, end_offsets: Mapping[Partition, in
 
 
 def find_polled_topics(positions: Positions, end_offsets: Mapping[Partition, int]) -> set[str]:
-    """Return the topics with records whose end a reader polls without any Fetch."""
+    """Return the non-empty topics for which a reader keeps requesting the end offsets, but has sent no Fetch."""
     polled = {partition[0] for partition, end in end_offsets.items() if end > 0 and positions.waits_at_end(partition)}
     return polled.difference(topic for topic, _ in positions.start_offsets)
 
 
 class InputStart:
-    """How the runs of one application get their input."""
+    """Chooses how to keep an application that starts at the latest offset from skipping its input."""
 
     def __init__(self) -> None:
         self.subscriptions: set[tuple[str, str]] = set()
@@ -43,10 +44,14 @@ class InputStart:
         self.is_late = False
         """Whether the input is written only once the application fetches."""
         self.polls_ends = False
-        """Whether it polls the end offsets instead, until there is something to fetch."""
+        """Whether the application sends no Fetch while it waits for new records, and polls the end offsets instead."""
 
     def adapt(self, subscriptions: set[tuple[str, str]], *, polls_ends: bool = False) -> None:
-        """Choose the next remedy, after a run with these groups and topics has skipped input."""
+        """Choose the next remedy, after a run has skipped its input.
+
+        ``subscriptions`` are the pairs of group and topic in that run. If they extend the known pairs, offset 0 is
+        committed for them from now on. Otherwise the input is written only once the application fetches.
+        """
         self.polls_ends = polls_ends
         if subscriptions > self.subscriptions:
             self.subscriptions = subscriptions
@@ -55,7 +60,7 @@ class InputStart:
             self.is_late = True
 
     def describe_remedy(self) -> str | None:
-        """Return a clause on the remedy, if one is needed."""
+        """Return a clause for the report that says how the runner got the input read, or ``None`` without a remedy."""
         if self.subscriptions:
             groups = format_names("group", sorted({group for group, _ in self.subscriptions}))
             return f"offset 0 was committed for {groups} before each run"

@@ -1,4 +1,4 @@
-"""Builds the ledger of a run from its traffic, and from what the cluster has afterwards."""
+"""Builds the ledger of a run from the traffic at the proxies, and from what the brokers have stored afterwards."""
 
 from __future__ import annotations
 
@@ -36,7 +36,10 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
 
 _UNACKNOWLEDGED_QUIET_S = 0.5
-"""How long the topics must not grow after acks=0, for which no response tells that a record is stored."""
+"""How long the topics must stop growing before they are read, if the application writes with acks=0.
+
+With acks=0, no response shows that a record has been stored.
+"""
 
 
 class LedgerBuilder:
@@ -53,11 +56,14 @@ class LedgerBuilder:
         self._unreadable: dict[str, str] = {}
 
     async def exclude_existing_records(self, topic_names: Collection[str]) -> None:
-        """Note where these topics end. They outlast a run, so an earlier run's records would hide a loss."""
+        """Record the current end offsets of these topics, so that the ledger leaves out the records before them.
+
+        These topics are kept between runs, so the output of an earlier run could otherwise hide a loss in this run.
+        """
         self._earlier_offsets = await self._topics.list_end_offsets(self._client.find_topics(topic_names))
 
     async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
-        """Return the ledger after the attempts so far. It lacks what their open transactions hide."""
+        """Return the ledger of the attempts so far. The ledger lacks any records that an open transaction hides."""
         attempts = self._run.state.attempts
         accepted_calls = self._run.caller.list_accepted()
         requests = [request for attempt in attempts for request in attempt.requests]

@@ -1,7 +1,8 @@
-"""Keeps the transactions of an ended process open for as long as a later process may commit them.
+"""Leaves the transactions of an ended process open for as long as a later process may still commit them.
 
-A sink with two-phase commit, as Flink's, does that after its restart. A transaction that the new process has forgotten
-is aborted, since it would block the application and the runner until its timeout.
+A sink with two-phase commit, such as Flink's, commits its earlier transactions after a restart. If the new process does
+not end a transaction, the runner aborts it. The transaction would otherwise block the application and the runner until
+it times out.
 """
 
 from __future__ import annotations
@@ -27,7 +28,7 @@ _INPUT = "position in the input"
 
 
 async def record_open_transactions(run: RunContext, requests: Sequence[ReceivedRequest]) -> None:
-    """Note which transactions are open, after the end of the process that sent these requests."""
+    """Record in the run's state which transactions an ended process has left open. ``requests`` are those it sent."""
     ids = {getattr(request.body, "transactional_id", None) for request in requests}
     await _forget_ended(run)
     own_transactions = await find_open_transactions(run.client, filter(None, ids))
@@ -35,7 +36,7 @@ async def record_open_transactions(run: RunContext, requests: Sequence[ReceivedR
 
 
 async def abort_open_transactions(run: RunContext) -> None:
-    """Abort those of the noted transactions that are still open."""
+    """Abort the transactions that ended processes have left, if they are still open."""
     async with run.state.keep_cluster():
         # A cancellation must not leave an abort out of the timeline.
         with trio.CancelScope(shield=True):
@@ -47,7 +48,10 @@ async def abort_open_transactions(run: RunContext) -> None:
 
 
 async def abort_when_forgotten(run: RunContext, process: ApplicationProcess) -> None:
-    """Abort them once a new process has nothing else to do. They may block it, so its time counts only from then."""
+    """Abort the transactions that ended processes have left open, once the new ``process`` is idle.
+
+    The open transactions may block the new process, so its timeout starts only after the abort.
+    """
     if not run.state.open_transactions:
         return
     with run.state.keep_waiting():
@@ -58,7 +62,11 @@ async def abort_when_forgotten(run: RunContext, process: ApplicationProcess) -> 
 
 
 async def wait_until_idle(run: RunContext) -> None:
-    """Return once no noted transaction is open, the process is idle, or it has not read on for ``--timeout``."""
+    """Wait for as long as the running process might still end the transactions that earlier processes have left open.
+
+    The wait ends when none of those transactions is open, when the process is idle, or when the process has not
+    advanced in its input for ``--timeout`` seconds.
+    """
     endless_topics = set(map(run.workspace.expand, run.pace.endless_topics))
     activity = run.traffic.activity
     clock = ActivityClock(trio.current_time())
@@ -84,7 +92,11 @@ async def _forget_ended(run: RunContext) -> None:
 
 
 def _has_started(run: RunContext) -> bool:
-    """Whether the process is past its recovery: it polls for input, or waits for the offsets of a transaction."""
+    """Whether the process has finished its recovery after a restart.
+
+    That is assumed once the process fetches, or gets UNSTABLE_OFFSET_COMMIT because an open transaction has pending
+    offsets. For an application that has not fetched in this run, any request is enough.
+    """
     activity = run.traffic.activity
     if not run.traffic.fetched:
         return activity.request_count > 0
@@ -93,15 +105,17 @@ def _has_started(run: RunContext) -> bool:
 
 
 def _has_repeated_work(run: RunContext) -> bool:
-    """Whether the process has committed offsets in its own transaction, and no open one has further offsets.
+    """Whether the new process has redone the work of the open transactions, and therefore will not commit them.
 
-    Such a process starts at the committed offsets, and so repeats the work of an open transaction.
+    That is true if the process has committed offsets in a transaction of its own, and no open transaction has higher
+    offsets. A process like that has started at the committed offsets, and has processed the same records again.
     """
     if run.state.second.was_started:
         # The commit may be that of the other instance.
         return False
     if run.traffic.commits.has_unrepeated_work:
-        # The worker of that partition may still be restoring its transaction.
+        # An open transaction has higher offsets for some partition. The worker for that partition may still be
+        # restoring the transaction.
         return False
     later_requests = dropwhile(lambda request: request.api != "TxnOffsetCommit", list_application_requests(run.mock))
     return any(map(_is_successful_commit, later_requests))

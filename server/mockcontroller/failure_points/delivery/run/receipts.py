@@ -1,4 +1,4 @@
-"""Follows the copies of a backlog to their outputs, while the service runs."""
+"""Tracks which of the input copies in a backlog have reached the outputs, while the service runs."""
 
 from __future__ import annotations
 
@@ -16,16 +16,23 @@ if TYPE_CHECKING:
 
 
 class Receipts:
-    """The ids that the outputs with a certain link still lack. They decide when a run ends, and not its verdict.
+    """Tracks which input ids have not yet appeared in each output, while a service works through a backlog.
 
-    Each output first expects the ids that it has without faults. ``inputs`` include all copies that may follow.
+    Only outputs with a certain link are tracked, which means that the runner knows where their records contain the id
+    of an input. The missing ids decide when the run ends, and have no influence on its verdict.
+
+    At first, each output is expected to get the same ids as in the baseline. `expect` adds the ids of copies.
+    ``inputs`` must include all copies that may be written later.
     """
 
     def __init__(self, outputs: Mapping[str, TracedOutput], inputs: Sequence[Input]) -> None:
         self.arrival_count = 0
-        """How often an id has reached an output for the first time."""
+        """The number of expected ids that have arrived. An id counts once for each output that it has reached."""
         self.holds_output = False
-        """Whether the service had not written all its usual output when it was done, as if it flushes at its stop."""
+        """Whether some of the baseline's output was still missing when the service seemed done with its original input.
+
+        That suggests that the service flushes its output only when it stops.
+        """
         self._outputs = outputs
         self._indexes = {source: InputIndex(output.link, inputs) for source, output in outputs.items()}
         self._missing_ids = {source: set(output.ids) for source, output in outputs.items()}
@@ -35,11 +42,11 @@ class Receipts:
 
     @property
     def missing_count(self) -> int:
-        """The most ids that any output lacks."""
+        """The number of missing ids in the output that lacks the most."""
         return max(map(len, self._missing_ids.values()), default=0)
 
     def expect(self, copies: Sequence[Copy]) -> None:
-        """Let each output expect the copies of the inputs that reach it without faults."""
+        """Add the ids of these copies to the expected ids of each output that their originals reach in the baseline."""
         if not self._has_copies:
             self.holds_output = self.missing_count > 0
             self._has_copies = True
@@ -49,13 +56,16 @@ class Receipts:
                 self._missing_ids[source].update(new_id for new_id, old_id in id_pairs if old_id in usual_ids)
 
     async def read_outputs(self, run: RunContext) -> None:
-        """Take in all outputs. That runs ``--output-command``."""
+        """Read all outputs, and mark the ids in them as arrived. This runs ``--output-command``, if there is one."""
         self.add_writes(run)
         if LINES in self._outputs:
             self.add(LINES, await run.peek_lines(run.state.newest_process) or ())
 
     def add_writes(self, run: RunContext) -> None:
-        """Take in the new records and requests. A record that is sent counts, since no fault disturbs a backlog."""
+        """Mark the ids in the newly sent Kafka records and HTTP requests as arrived.
+
+        A Kafka record counts even without an acknowledgement, since no fault makes a write fail during a backlog.
+        """
         read_record = run.workspace.reader.read_record
         batches = run.traffic.sent[self._batch_count :]
         self._batch_count += len(batches)
@@ -68,7 +78,7 @@ class Receipts:
         self.add(HTTP_OUTPUT, [read_record(record, partition=0) for record in requests])
 
     def add(self, source: str, entries: Iterable[Entry]) -> None:
-        """Take in records or lines of an output. They may have been added before."""
+        """Mark the ids in these records or lines of the output ``source`` as arrived. Repeated entries are harmless."""
         if source in self._outputs:
             arrived_ids = self._missing_ids[source] & self._indexes[source].find_ids(*entries)
             self._missing_ids[source] -= arrived_ids

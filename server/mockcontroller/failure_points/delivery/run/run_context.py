@@ -1,4 +1,4 @@
-"""What the parts of the runner share during one run."""
+"""The objects that the components of the runner share during one run."""
 
 from __future__ import annotations
 
@@ -33,17 +33,20 @@ if TYPE_CHECKING:
 
 
 class Hold(enum.Enum):
-    """How long a crash with a delay holds its request, and how long a long outage lasts."""
+    """How long a delayed crash holds its request before it kills the process, and how long a long outage lasts."""
 
     UNTIL_COMMIT = enum.auto()
-    """Until a commit seems to cover the held write, or at most for the delay."""
+    """The fault ends early if a commit seems to cover a record whose write is held, and otherwise after its delay."""
     WHOLE_DELAY = enum.auto()
     NONE = enum.auto()
 
 
 @dataclass(frozen=True, kw_only=True)
 class RunContext:
-    """A run in progress. Unlike a ledger, its traffic and its properties have the real names of topics and groups."""
+    """The objects that belong to a run in progress.
+
+    The traffic and the properties here use the real names of topics and groups, whereas a ledger uses placeholders.
+    """
 
     application: Application
     mock: AsyncMockCluster
@@ -56,15 +59,18 @@ class RunContext:
     output_command: OutputCommand | None = None
     has_faults: bool = False
     restarts: int = 0
-    """How often the application may run again after an error. A further run without faults gets as many anew."""
+    """How often the application may be restarted after it exits with an error.
+
+    If the application is rerun without faults at the end of the run, the rerun gets the same number again.
+    """
     hold: Hold = Hold.UNTIL_COMMIT
     endpoints: Mapping[str, Endpoint] = field(default_factory=dict)
-    """Those of the dependencies, by their names in a point."""
+    """The endpoint of each dependency, by the name that stands for the dependency after the ``@`` in ``--faults``."""
     reference: Ledger | None = None
-    """A run without faults, once the baseline is complete."""
+    """The ledger of a baseline run, or ``None`` until the baseline is complete."""
     arrival: Arrival = field(default_factory=Arrival)
     work_topics: Collection[str] = ()
-    """The input topics that are no lookup tables, with placeholders."""
+    """The input topics whose records the application processes, as opposed to lookup tables, with placeholders."""
     traced_outputs: Mapping[str, TracedOutput] = field(default_factory=dict)
 
     @cached_property
@@ -81,7 +87,7 @@ class RunContext:
 
     @property
     def http_records(self) -> list[Record]:
-        """What ``--output-http`` has stored."""
+        """The records from the HTTP requests that ``--output-http`` has stored so far."""
         return [record for endpoint in self.endpoints.values() for record in endpoint.stored]
 
     @property
@@ -91,11 +97,14 @@ class RunContext:
 
     @property
     def output_topics(self) -> set[str]:
-        """The topics that are known to be judged."""
+        """The output topics that the verdict will check, as far as they are known yet."""
         return set(map(self.workspace.expand, self.outputs.topics))
 
     def has_work(self) -> bool:
-        """Whether the application has got an input. Without an input topic, any read or write shows that."""
+        """Whether the application has received any input, by fetching it or by accepting an incoming call.
+
+        For an application without an input topic, any fetched or sent record counts.
+        """
         fetched_topics = {topic for (topic, _), batches in self.traffic.fetched.items() if batches}
         if self.caller.list_accepted():
             return True
@@ -106,7 +115,7 @@ class RunContext:
         return bool(fetched_topics or self.traffic.sent)
 
     def list_subscriptions(self) -> set[tuple[str, str]]:
-        """Return each group with each topic that it reads. Both have placeholders."""
+        """Return a pair of group and topic for each topic that a group reads. The names contain placeholders."""
         restore = self.workspace.restore
         positions = self.traffic.positions
         return {
@@ -114,7 +123,7 @@ class RunContext:
         }
 
     async def write_input(self, part_count: int) -> None:
-        """Write the input up to that many parts. Raises as `DirectClient` does."""
+        """Write the input until its first ``part_count`` parts are in the topics. Raises as `DirectClient` does."""
         async with self.state.keep_cluster():
             # After a cancellation, nothing would know which records of a part are written.
             with trio.CancelScope(shield=True):
@@ -122,7 +131,7 @@ class RunContext:
         self.state.record_input()
 
     async def write_copies(self, copies: Sequence[Copy]) -> None:
-        """Write copies of the input, and let the receipts expect them. Raises as `DirectClient` does."""
+        """Write copies of input records, and tell `Receipts` to expect their ids. Raises as `DirectClient` does."""
         assert self.state.receipts is not None
         async with self.state.keep_cluster():
             with trio.CancelScope(shield=True):
@@ -132,7 +141,11 @@ class RunContext:
                     await self.feed.write_copies(self.workspace.expand(topic), own_copies, self.application.settings)
 
     async def read_lines(self) -> list[Entry]:
-        """Return the compared lines, after the application has ended. Raises ``OutputCommandError``."""
+        """Return the output lines to compare with the baseline, after the application has ended.
+
+        The lines come from ``--output-command``, or else from what the application printed. Raises
+        ``OutputCommandError``.
+        """
         if self.output_command is None:
             results = [*(attempt.result for attempt in self.state.attempts), *self.state.second.list_results()]
             return [line for result in results for line in self.workspace.reader.read_lines(result)]
@@ -142,15 +155,18 @@ class RunContext:
         return await self.output_command.read(self.workspace, may_be_absent=may_be_absent)
 
     async def peek_lines(self, process: ClientProcess) -> list[Entry] | None:
-        """Return the compared lines while the application runs, or ``None`` if they cannot be read now."""
+        """Return the output lines so far while the application runs, or ``None`` if they cannot be read now."""
         if self.output_command is not None:
             return await self.output_command.peek(self.workspace)
         if self.outputs.is_undecided and self.traffic.sent:
-            # A topic will be judged, so it prints only its log.
+            # The application writes to a topic, which will be judged. So the printed lines are only log messages.
             return []
         return [*await self.read_lines(), *self.workspace.reader.read_lines(process.peek())]
 
 
 def list_application_requests(mock: AsyncMockCluster) -> list[ReceivedRequest]:
-    """Return the requests of the newest process. The history also has those of the brokers to the controller."""
+    """Return the requests that the newest process of the application has sent to the brokers.
+
+    The mock's request history also contains the brokers' requests to the controller, which are left out.
+    """
     return [request for request in mock.received if request.node_id in mock.cluster.real_brokers]

@@ -1,4 +1,7 @@
-"""What a run needs of its faults. The package ``faults`` has their classes, and builds on this one."""
+"""The interface through which a run uses its faults.
+
+The fault classes are in the package ``faults``, which imports this package, and so cannot be imported here.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +35,7 @@ class RunFault(Protocol):
 
 
 def count_restarts(settings: DeliverySettings, faults: Sequence[RunFault]) -> int:
-    """Return how often the application may run again after an error. Without faults, it must succeed at once."""
+    """Return how often the application may be restarted after an error. Without faults, it must succeed at once."""
     if not faults:
         return 0
     is_named = settings.named_faults is not None

@@ -1,4 +1,4 @@
-"""The one owner of what changes during a run. Its tasks change that only through the methods here."""
+"""Holds the mutable state of a run. The tasks of the run change that state only through the methods of `RunState`."""
 
 from __future__ import annotations
 
@@ -24,21 +24,25 @@ if TYPE_CHECKING:
 
 
 class Trigger(Protocol):
-    """An armed fault, such as one of the mock. It need not wait for a request to Kafka."""
+    """A fault that is armed for one run, such as a ``Fault`` of the mock that waits for a Kafka request.
+
+    A trigger may also wait for something else, such as a dependency call.
+    """
 
     hits: int
-    """How often it has triggered."""
+    """How often the fault has triggered."""
     failure: str | None
-    """Why it has had no effect, if it knows that."""
+    """The reason why the fault has had no effect, if a reason is known."""
 
     def remove(self) -> None:
-        """Disarm it, and release what it holds."""
+        """Disarm the fault, and release any requests that it holds."""
 
 
 class RunState:
-    """The input, the processes and the faults of one run.
+    """The mutable state of one run: its input, its processes and its faults.
 
-    With ``expects_further_input``, a service gets further input when it would first be stopped.
+    With ``expects_further_input``, the runner does not stop a service the first time that it seems done. Instead, the
+    runner writes the *further input*, which is a copy of the first record of each input partition.
     """
 
     def __init__(self, traffic: Traffic, *, expects_further_input: bool = False) -> None:
@@ -54,29 +58,29 @@ class RunState:
         self._interventions: list[Intervention] = []
         self._open_transactions: frozenset[Transaction] = frozenset()
         self._earlier_hit_count = 0
-        """The hits of the faults before the newest process."""
+        """How often the faults had triggered before the newest process started."""
         self._cluster_lock = trio.Lock()
         self._busy_count = 0
         self._triggers: list[Trigger] = []
         self._fatal_triggers: list[Trigger] = []
         self._reported = FaultLog()
-        """What the faults have reported. Their triggers show the rest."""
+        """What the faults have reported through the methods of this class. `fault_log` adds what the triggers show."""
 
     # The input
 
     @property
     def has_input(self) -> bool:
-        """Whether the input has been written, as far as it is due at the start."""
+        """Whether the initial input has been written. In a situation, more parts may follow."""
         return self._has_input
 
     @property
     def expects_further_input(self) -> bool:
-        """Whether the further input is yet to be written."""
+        """Whether the runner has yet to write extra input records at the moment when the service first seems done."""
         return self._expects_further_input
 
     @property
     def has_further_input(self) -> bool:
-        """Whether the further input has been written."""
+        """Whether the runner has written the extra input records that follow when the service first seems done."""
         return self._has_further_input
 
     def record_input(self) -> None:
@@ -84,29 +88,33 @@ class RunState:
         self._has_input = True
 
     def record_further_input(self) -> None:
-        """Note that the further input is being written, which happens only once."""
+        """Record that the runner is writing the extra input records, which happens only once in a run."""
         self._expects_further_input = False
         self._has_further_input = True
 
     @property
     def receipts(self) -> Receipts | None:
-        """The ids that the outputs lack, once the service is about to get copies of its input."""
+        """The tracker of the ids that the outputs still lack, or ``None`` until copies of the input are written."""
         return self._receipts
 
     def follow_copies(self, receipts: Receipts) -> None:
-        """Let these receipts show the progress of the service from now on."""
+        """From now on, measure the service's progress also by the ids that ``receipts`` sees arrive in the outputs."""
         self._receipts = receipts
 
     # The processes
 
     @property
     def attempts(self) -> Sequence[Attempt]:
-        """Those that have ended."""
+        """The attempts of this run that have ended."""
         return tuple(self._attempts)
 
     @contextmanager
     def open_process(self, timeout: float) -> Iterator[ApplicationProcess]:
-        """Yield a process to run during the block, which a fault or the timeout ends."""
+        """Begin an attempt, and yield the process object with which the block runs the application.
+
+        A fault can kill the process, and so does the expiry of ``timeout``. After the block, the process counts as
+        ended.
+        """
         process = ApplicationProcess(timeout)
         self._processes.append(process)
         self._earlier_hit_count = self._count_hits()
@@ -118,16 +126,20 @@ class RunState:
             process.ended.set()
 
     def record_attempt(self, attempt: Attempt) -> None:
-        """Add a process that has ended."""
+        """Add an attempt whose process has ended."""
         self._attempts.append(attempt)
 
     @property
     def interventions(self) -> Sequence[Intervention]:
-        """What the runner has done beside the faults."""
+        """The runner's own actions in this run, such as writing input or aborting a transaction, for the timeline."""
         return tuple(self._interventions)
 
     def record_intervention(self, text: str, *, is_fault: bool = False, is_marked: bool = False) -> None:
-        """Add a line to the timeline, after the newest request or the end of its process."""
+        """Add an action of the runner to the timeline.
+
+        The line follows the newest request of the running process. If no process is running, the line follows the end
+        of the last process.
+        """
         if self._list_running():
             place = (len(self._processes) - 1, self._traffic.activity.request_count)
         else:
@@ -136,15 +148,19 @@ class RunState:
 
     @property
     def open_transactions(self) -> frozenset[Transaction]:
-        """Those that ended processes have left, as of the last look."""
+        """The transactions that ended processes have left open, as of the last time that the brokers were asked."""
         return self._open_transactions
 
     def record_open_transactions(self, transactions: Iterable[Transaction]) -> None:
-        """Replace them."""
+        """Replace the recorded set of transactions that ended processes have left open."""
         self._open_transactions = frozenset(transactions)
 
     def find_sender(self, request: ReceivedRequest | Call) -> ApplicationProcess:
-        """Return the process of a request that has just arrived. Such faults never meet a second instance."""
+        """Return the process that has sent a Kafka request or dependency call which has just arrived.
+
+        That is always the newest process of the first instance, because the faults that use this method are never
+        combined with a second instance.
+        """
         return self.newest_process
 
     @property
@@ -159,12 +175,15 @@ class RunState:
 
     @property
     def is_busy(self) -> bool:
-        """Whether a fault keeps the application waiting, so that its silence means nothing."""
+        """Whether a fault or the runner is making the application wait.
+
+        The application's silence then does not show that it is done or has stalled.
+        """
         return self._busy_count > 0
 
     @contextmanager
     def keep_waiting(self) -> Iterator[None]:
-        """Return a context in which `is_busy` holds."""
+        """Return a context in which `is_busy` is true, because the application is being made to wait."""
         self._busy_count += 1
         try:
             yield
@@ -173,7 +192,10 @@ class RunState:
 
     @asynccontextmanager
     async def change_cluster(self) -> AsyncIterator[None]:
-        """Return a context in which a fault has the cluster for itself. That time is not the application's."""
+        """Return a context in which a fault holds the cluster lock, so that it can change the cluster undisturbed.
+
+        The application's timeout is suspended during the block, and starts again from zero afterwards.
+        """
         async with self._cluster_lock:
             for process in self._list_running():
                 process.suspend_timeout()
@@ -183,11 +205,11 @@ class RunState:
                 process.restart_timeout()
 
     def keep_cluster(self) -> AbstractAsyncContextManager[None]:
-        """Return a context in which no fault moves a leader or kills a broker."""
+        """Return a context that holds the cluster lock, so that no fault moves a leader or kills a broker meanwhile."""
         return self._cluster_lock
 
     async def wait_for_recovery(self) -> None:
-        """Wait until a move has ended, and a crashed broker is back."""
+        """Wait until no fault is changing the cluster: any leader move has ended, and any killed broker is back."""
         async with self._cluster_lock:
             pass
 
@@ -206,7 +228,7 @@ class RunState:
 
     @property
     def is_rerun(self) -> bool:
-        """Whether the application runs once more, after its faults were removed."""
+        """Whether the application is being run once more in the same run, after the faults were removed."""
         return bool(self._attempts) and not self._triggers
 
     def _count_hits(self) -> int:
@@ -214,7 +236,7 @@ class RunState:
 
     @contextmanager
     def track_faults(self) -> Iterator[None]:
-        """Begin a new log, and remove the triggers that were added during the block at its end."""
+        """Begin a new fault log. At the end of the block, disarm all triggers that were added during the block."""
         self._triggers = []
         self._fatal_triggers = []
         self._reported = FaultLog()
@@ -225,21 +247,24 @@ class RunState:
                 trigger.remove()
 
     def add_trigger(self, trigger: Trigger, *, is_fatal_error: bool) -> None:
-        """Add that of an armed fault. The case counts only if each has had a hit."""
+        """Register the trigger of an armed fault. The case counts as tried only if every trigger has had a hit."""
         self._triggers.append(trigger)
         if is_fatal_error:
             self._fatal_triggers.append(trigger)
 
     def add_obstacle(self, reason: str) -> None:
-        """Note why a fault has had no effect. Without that, its case would count as passed."""
+        """Record why a fault has had no effect. Without this record, the case would wrongly count as passed."""
         self._reported = self._reported._replace(obstacles=[*self._reported.obstacles, reason])
 
     def expect_crash(self) -> None:
-        """Let the case count only if one more process is killed. It may exit before its crash."""
+        """Record that a fault intends to kill a process, so that the case counts only if that crash really happens.
+
+        The process may exit by itself before the fault can kill it.
+        """
         self._reported = self._reported._replace(crash_count=self._reported.crash_count + 1)
 
     def record_shortened_hold(self) -> None:
-        """Note that a commit has ended the hold before a crash, or a long outage."""
+        """Record that a commit has made a fault end early: either the hold before a crash, or a long outage."""
         self._reported = self._reported._replace(has_shortened_hold=True)
 
     def record_failed_call(self, text: str, *, is_held: bool = False) -> None:
@@ -252,9 +277,12 @@ class RunState:
         self.record_intervention(text, is_fault=True)
 
     def record_backoff(self) -> None:
-        """Note that the application has outlasted a long outage. It gets the whole timeout for its next retry."""
+        """Record that the application had not given up by the end of a long outage.
+
+        The application may be in a long backoff, so the runner waits the whole timeout for its next retry.
+        """
         self._reported = self._reported._replace(may_back_off=True)
 
     def record_reached_lines(self) -> None:
-        """Note that the compared lines seem to depend on that call."""
+        """Record that the output lines seem to be stored through the dependency call that a fault has interrupted."""
         self._reported = self._reported._replace(has_reached_lines=True)

@@ -1,4 +1,4 @@
-"""Gives each run its topics and groups anew."""
+"""Creates fresh topics for each run, and deletes the topics and groups that a run leaves behind."""
 
 from __future__ import annotations
 
@@ -27,11 +27,15 @@ if TYPE_CHECKING:
 _ASSIGNMENT_WAIT_S = 5.0
 """How long after its first Fetch an application may take to fetch the other partitions."""
 _POLLING_WAIT_S = 2.0
-"""A reader that has polled the end offsets for this long has chosen its start."""
+"""After a reader has polled the end offsets for this long, the runner assumes that it has chosen its start offsets."""
 
 
 class RunTopics:
-    """The topics of one application's runs. Those that exist now outlast a run, unless it has fixed names."""
+    """Creates and deletes the topics for all runs of one application.
+
+    Topics that already exist when this object is created are kept between runs. The exception is an application with
+    fixed topic names, for which those topics are deleted and created again after a run has written to them.
+    """
 
     def __init__(self, client: DirectClient, application: Application) -> None:
         self._client = client
@@ -62,7 +66,11 @@ class RunTopics:
                 await commit_start_offsets(self._client, workspace.expand(group), workspace.expand(topic))
 
     async def wait_for_fetches(self, names: Collection[str], positions: Positions) -> None:
-        """Return once the application has a position in each partition of these topics that it will read."""
+        """Wait until the application has begun to read these topics, so that it will see records written afterwards.
+
+        The wait ends once the application has sent a Fetch for every partition, or a few seconds after its first Fetch,
+        since it may not read all partitions. For a reader that only polls the end offsets, the polling is enough.
+        """
         topics = map(self._client.get_topic, names)
         partitions = {(topic.name, index) for topic in topics for index in topic.partitions}
         deadline = math.inf
@@ -74,12 +82,15 @@ class RunTopics:
             await trio.sleep(POLL_S)
 
     async def list_end_offsets(self, names: Collection[str]) -> dict[Partition, int]:
-        """Return where these topics end."""
+        """Return the end offset of each partition of these topics."""
         offsets = await TopicReader(self._client).list_end_offsets(map(self._client.get_topic, names))
         return {(self._client.image.topics[topic_id], index): offset for (topic_id, index), offset in offsets.items()}
 
     async def delete(self) -> None:
-        """Delete what a run has left. The application may have created topics too, and each slows down the cluster."""
+        """Delete the topics of the finished run, and all groups if the application has fixed names.
+
+        Topics that the application has created are deleted too, since each topic slows down the cluster.
+        """
         names = self._access.list_names() - self._initial_names
         if not self._application.has_fixed_names:
             await self._access.delete(names)

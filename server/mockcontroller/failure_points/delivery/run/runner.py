@@ -40,11 +40,17 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.subject.application import Application
 
 _CONNECT_TIMEOUT_S = 30.0
-"""Enough for a JVM to start. It is short, since an application that uses another cluster does real work there."""
+"""How long the first run waits for the application to connect, which is enough for a JVM to start.
+
+The wait is kept short, because an application that connects to another cluster by mistake does real work there.
+"""
 _CONNECT_SHARE = 1 / 3
-"""A long ``--timeout`` allows this share of it instead."""
+"""The fraction of ``--timeout`` that the application gets to connect, if that is more than `_CONNECT_TIMEOUT_S`."""
 _SUBSCRIPTION_WAIT_S = 2.0
-"""The time for the other consumers of an application to show their groups, since they will start at latest too."""
+"""How long a run continues after one consumer has skipped its input.
+
+The application's other consumers will start at the latest offset too, and this wait lets the runner learn their groups.
+"""
 
 
 class ApplicationRunner:
@@ -54,7 +60,10 @@ class ApplicationRunner:
 
     def __init__(self, application: Application, mock: AsyncMockCluster, ports: Sequence[Port] = ()) -> None:
         self.reference: Ledger | None = None
-        """A run without faults, with the outputs that are judged. The baseline gives this and the next three."""
+        """The ledger of a baseline run, which also says which outputs are judged.
+
+        This attribute and the next three are set once the baseline is complete.
+        """
         self.call_profiles: Mapping[str, CallProfile] = {}
         self.work_topics: Collection[str] = ()
         self.traced_outputs: Mapping[str, TracedOutput] = {}
@@ -69,7 +78,7 @@ class ApplicationRunner:
         self._open_workspace = partial(open_workspace, mock, application.settings)
         self._run_numbers = count(1)
         self._is_exploring = application.is_unadapted
-        """Whether no run has shown yet that the application connects, and gets its input."""
+        """True until a run has shown that the application connects to this cluster and reads its input."""
 
     @property
     def address(self) -> str:
@@ -77,7 +86,7 @@ class ApplicationRunner:
         return str(self._mock.cluster.list_bootstrap_servers()[0])
 
     async def prepare(self) -> None:
-        """Run the setup, unless it belongs to each run. This must come first."""
+        """Prepare the coordinators, and run ``--setup`` unless each run repeats it. Invoke this before any `run`."""
         await prepare_coordinators(self._client)
         if not self._application.has_setup_per_run:
             with self._open_workspace(0) as workspace:
@@ -92,7 +101,11 @@ class ApplicationRunner:
         *,
         has_further_input: bool = False,
     ) -> Ledger:
-        """Run the application with these faults, and then once more without them if its ledger ``needs_rerun``."""
+        """Carry out one run with these faults, and return its ledger.
+
+        If ``needs_rerun`` returns True for the ledger, the application is started once more on the same topics, without
+        faults, and the returned ledger includes that rerun.
+        """
         ledger = None
         while ledger is None:
             with self._open_workspace(next(self._run_numbers)) as workspace:
@@ -131,7 +144,10 @@ class ApplicationRunner:
     async def _try_run(
         self, run: RunContext, faults: Sequence[RunFault], needs_rerun: Callable[[Ledger], bool], nursery: trio.Nursery
     ) -> Ledger | None:
-        """Return the ledger, or ``None`` if the application has skipped its input and the next try will differ."""
+        """Carry out a run and return its ledger, or ``None`` if the application has skipped its input.
+
+        After ``None``, the caller must try again. The next try uses another way to get the input to the application.
+        """
         builder = LedgerBuilder(run)
         await self._topics.create(run.workspace)
         await self._prepare_input(run)
@@ -158,12 +174,14 @@ class ApplicationRunner:
             return None
 
         if run.arrival.is_staged:
-            # The service may have ended before the last step, and each input needs a fate.
+            # The service may have ended before the situation wrote the last part. The verdict must account for every
+            # input, so the rest is written now.
             await run.write_input(PART_COUNT)
         ledger = await builder.build(fault_log)
         before_rerun = ledger if needs_rerun(ledger) else None
         if before_rerun is not None:
-            # Until then, a share group would not get the records that the ended process has acquired.
+            # Wait for the acquisition locks to expire. Until then, a share group would not get the records that the
+            # ended process had acquired.
             await trio.sleep(run.traffic.share_lock_s)
             await self._supervisor.supervise(run, (), companion)
         if before_rerun is not None or run.state.open_transactions:
@@ -175,7 +193,8 @@ class ApplicationRunner:
         """Commit the start offsets, and write the input that is due before the application starts."""
         subscriptions = self._topics.start.subscriptions
         if run.arrival.lacks_start_offsets:
-            # Only a lookup table is prepared as without faults, since a service may read it only at its start.
+            # Offset 0 is committed only for lookup tables, as in the baseline, since a service may read a lookup table
+            # only when it starts.
             lookup_tables = set(self._application.input_topics).difference(run.work_topics)
             subscriptions = {(group, topic) for group, topic in subscriptions if topic in lookup_tables}
         await self._topics.commit_start_offsets(run.workspace, subscriptions)
@@ -189,7 +208,11 @@ class ApplicationRunner:
             await run.write_input(run.arrival.first_parts)
 
     async def _accompany(self, run: RunContext, input_ends: dict[Partition, int], process: ApplicationProcess) -> None:
-        """Write a late input. End a first run that does not connect, skips its input or whose caller fails."""
+        """Run beside each process: write the input if it had to wait for a Fetch, or else watch a first run.
+
+        The process of a first run is aborted if it does not connect in time, if it skips its input, or if
+        ``--input-command`` fails.
+        """
         if not run.state.has_input:
             unwritten_topics = run.input_topics.difference(run.feed.written_counts)
             await self._topics.wait_for_fetches(unwritten_topics, run.traffic.positions)
@@ -218,7 +241,10 @@ class ApplicationRunner:
 
 @asynccontextmanager
 async def _open_background() -> AsyncIterator[trio.Nursery]:
-    """Yield a nursery whose tasks end with the block. A single error of either is raised without a group."""
+    """Yield a nursery whose tasks are cancelled at the end of the block.
+
+    A single error from the block or from a task is raised as it is, and not in an exception group.
+    """
     with unwrap_exception_group():
         async with trio.open_nursery() as nursery:
             with unwrap_exception_group():

@@ -1,4 +1,7 @@
-"""The processes of the second instance. Its requests count among those of the first instance's attempts."""
+"""The processes of the application's second instance.
+
+The second instance has no attempts of its own. Its requests are recorded with the attempts of the first instance.
+"""
 
 from __future__ import annotations
 
@@ -17,14 +20,17 @@ if TYPE_CHECKING:
 
 
 class SecondInstance:
-    """Its state in one run. It is *up* from its start until it is stopped, or has no restart left."""
+    """The state of the application's second instance in one run.
+
+    The instance is *up* from its start until it is stopped or has no restart left.
+    """
 
     def __init__(self) -> None:
         self.results: list[ClientResult] = []
         self.failure: str | None = None
-        """The output of its first process that has exited by itself."""
+        """The output of the first process of this instance that exited without being stopped, if there was one."""
         self.was_killed = False
-        """Whether one of its processes has not exited in time after SIGTERM."""
+        """Whether a process of this instance had to be killed, because it did not exit in time after SIGTERM."""
         self.was_started = False
         self.is_stopping = False
         self._process: ApplicationProcess | None = None
@@ -32,12 +38,12 @@ class SecondInstance:
 
     @property
     def is_up(self) -> bool:
-        """Whether it runs, or is being restarted."""
+        """Whether the second instance is running or being restarted."""
         return self.was_started and not self._down.is_set()
 
     @contextmanager
     def keep_up(self) -> Iterator[None]:
-        """Return the context of a start and its restarts."""
+        """Return a context in which the second instance counts as up. The block starts and restarts the instance."""
         self.was_started = True
         self.is_stopping = False
         self._down = trio.Event()
@@ -47,12 +53,12 @@ class SecondInstance:
             self._down.set()
 
     def begin_process(self) -> ApplicationProcess:
-        """Return its next process."""
+        """Create and return the object for the next process of the second instance."""
         self._process = ApplicationProcess(math.inf)
         return self._process
 
     def end_process(self, result: ClientResult) -> None:
-        """Note that its current process has ended."""
+        """Record that the current process of the second instance has ended."""
         assert self._process is not None
         self.was_killed |= result.exit is None and not self._process.has_crashed
         self._process = None
@@ -61,11 +67,11 @@ class SecondInstance:
             self.failure = result.output
 
     def list_results(self) -> list[ClientResult]:
-        """Return the results of its processes, with the output so far of a running one."""
+        """Return the result of each process of the second instance, including the output so far of a running one."""
         return [*self.results, *([] if self._process is None else [self._process.peek()])]
 
     async def stop(self, *, is_crash: bool = False) -> None:
-        """End it with SIGTERM or a crash, and return once it is down."""
+        """Stop the second instance with SIGTERM, or kill it if ``is_crash``. Return once the instance is down."""
         if not self.is_up:
             return
         self.is_stopping = True

@@ -12,7 +12,10 @@ from mockcontroller.failure_points.process.client_result import describe_exit
 
 
 async def supervise_second(run: RunContext, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
-    """Run it until it is stopped or has no restart left. Raises as ``DirectClient`` does."""
+    """Run and restart the second instance until it is stopped or has no restart left.
+
+    Raises the errors of ``DirectClient``.
+    """
     second = run.state.second
     with second.keep_up():
         task_status.started()

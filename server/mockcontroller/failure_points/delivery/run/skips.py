@@ -1,4 +1,4 @@
-"""Finds the records that an application has passed over when the runner had left it without a valid offset."""
+"""Finds the records that an application has skipped after the runner left it without a valid committed offset."""
 
 from __future__ import annotations
 
@@ -13,7 +13,10 @@ if TYPE_CHECKING:
 
 
 def find_skipped_records(ledger: Ledger, arrival: Arrival, work_topics: Collection[str]) -> set[Place]:
-    """Return the places of those records, in the input and in any topic between two stages."""
+    """Return the topic, partition and offset of each record that the application skipped for lack of a valid offset.
+
+    The records may be in the input, or in any topic between two stages of the application.
+    """
     if not arrival.resets_position:
         return set()
     inputs = [record for record in ledger.input_records if record.topic in work_topics]

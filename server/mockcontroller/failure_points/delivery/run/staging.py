@@ -1,4 +1,7 @@
-"""Lets a situation wait for the service, whose watch does not stop it while more input is to come."""
+"""Lets a situation wait until the service has processed the input so far.
+
+While the situation has steps left, the service's watch reports progress here instead of stopping the service.
+"""
 
 from __future__ import annotations
 
@@ -8,16 +11,16 @@ import trio
 
 
 class Progress(enum.IntEnum):
-    """How far a service is with the input so far."""
+    """How far a service has processed the input that has been written so far."""
 
     TAKEN = enum.auto()
-    """Further input would be in another batch."""
+    """The service has picked up the input, so that records written now would go into another batch."""
     DONE = enum.auto()
-    """It would be stopped, if that were all input."""
+    """The service has finished the input, and the runner would stop it if no more input were to come."""
 
 
 class Staging:
-    """The reports of the watches of one run."""
+    """Passes reports of progress from the watch of a service to the situation that waits for them, in one run."""
 
     def __init__(self) -> None:
         self.is_active = False
@@ -26,13 +29,16 @@ class Staging:
         self._reported = trio.Event()
 
     def report(self, progress: Progress) -> None:
-        """Wake whoever waits."""
+        """Report the service's progress, and wake the tasks that are in `wait_for`."""
         self._progress = progress
         self._reported.set()
         self._reported = trio.Event()
 
     async def wait_for(self, progress: Progress) -> None:
-        """Return at the next report of at least that progress. An earlier one may not know the newest input."""
+        """Wait for the next report that the service has reached at least ``progress``.
+
+        Earlier reports are ignored, because they may predate the newest input.
+        """
         await self._reported.wait()
         while self._progress < progress:
             await self._reported.wait()

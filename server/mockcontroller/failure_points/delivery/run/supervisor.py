@@ -34,17 +34,26 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_fault import RunFault
 
 Companion = Callable[[ApplicationProcess], Awaitable[None]]
-"""A task that runs beside each process, and is cancelled at its end."""
+"""A task that runs beside each process of the application, and is cancelled when the process ends."""
 
 _WAITING_APIS = READ_APIS | {"JoinGroup", "SyncGroup"}
-"""A broker may hold these for seconds. They store no record or offset, so nothing needs to wait for them."""
+"""The APIs whose responses `drain` does not wait for.
+
+A broker may hold these requests for seconds, and they store no record or offset.
+"""
 _QUIET_S = 0.05
 _DRAIN_TIMEOUT_S = 5.0
-"""Limits the wait for a request that a fault holds or delays."""
+"""The longest time that `drain` waits, since a fault may still hold or delay a request."""
 _WATCHED_CRASHES = 3
-"""Whether an application survives depends on its command and not on the case, so the first crashes show it."""
+"""The number of crashes after which the runner checks that the application is really dead.
+
+Whether an application survives the kill depends on its command and not on the case, so the first crashes are enough.
+"""
 _SURVIVAL_WATCH_S = 2.0
-"""Longer than the first reconnect backoff of the common clients."""
+"""How long the runner watches for requests after a crash, to detect an application that has survived.
+
+The time is longer than the first reconnect backoff of the common clients.
+"""
 
 
 class Supervisor:
@@ -65,11 +74,12 @@ class Supervisor:
                 for fault in faults:
                     run.state.add_trigger(fault.arm(run, nursery), is_fatal_error=fault.is_fatal_error)
                 if run.state.second.was_started:
-                    # This is a further run, and the second instance may have the missing records in its own state.
+                    # In the rerun without faults, the second instance is started too, since it may have the missing
+                    # records in its local state.
                     await nursery.start(supervise_second, run)
                 await self._restart_until_done(run, faults, companion)
             await run.state.second.stop()
-            # The removal has released the requests that the faults held.
+            # Disarming the faults has released the requests that they held.
             await self.drain()
             await run.state.wait_for_recovery()
             nursery.cancel_scope.cancel()
@@ -85,12 +95,16 @@ class Supervisor:
                 await trio.sleep(_QUIET_S)
 
     async def _restart_until_done(self, run: RunContext, faults: Sequence[RunFault], companion: Companion) -> None:
-        """Run the application until it succeeds, hangs or has no restart left. A crash or deployment uses up none."""
+        """Restart the application until it succeeds, hangs or has no restart left.
+
+        A restart after an injected crash or SIGTERM does not count against the allowed restarts.
+        """
         settings = run.application.settings
         restarts = run.restarts
-        # A service has no time limit while it makes progress. The time of a hold is not the application's.
+        # A service has no time limit while it makes progress. For a command, the time for which a fault holds a request
+        # is added to the limit.
         limit_s = math.inf if settings.service else settings.timeout + sum(fault.crash_delay_s for fault in faults)
-        # A service may exit at each bad record, and yet get past it.
+        # A service may exit at each bad record and still get past it, so extra restarts are allowed while it advances.
         renewals = 2 * len(run.input_topics) if run.arrival.has_bad_records else 0
         while True:
             earlier_advances = run.traffic.positions.advances.total()
@@ -98,7 +112,8 @@ class Supervisor:
             if renewals and not restarts and run.traffic.positions.advances.total() > earlier_advances:
                 renewals -= 1
                 restarts += 1
-            # An error during the hold takes the place of the crash that would have followed.
+            # If the process exits with an error while a crash fault holds its request, that exit replaces the crash,
+            # and uses up no restart.
             if attempt.has_crashed or process.was_deployed or (process.has_ended_in_hold and attempt.result.exit):
                 continue
             if attempt.result.exit in (0, None) or not restarts:
@@ -137,13 +152,13 @@ class Supervisor:
         run.state.record_attempt(attempt)
         second = run.traffic.second if run.state.second.is_up else None
         if second is not None:
-            # The next attempt has its further requests.
+            # The later requests of the second instance are recorded with the next attempt.
             self._mock.clear()
             requests = [request for request in requests if not second.owns(request.peer)]
         if await remove_members(run.client, requests, is_alone=second is None):
             run.state.record_intervention("ends its group session")
         if result.exit == 0:
-            # It is done, and has not committed those of earlier processes.
+            # The application has finished, so it will not commit the transactions that earlier processes left open.
             await abort_open_transactions(run)
         await record_open_transactions(run, requests)
         return process, attempt

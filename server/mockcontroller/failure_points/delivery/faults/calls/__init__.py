@@ -1,1 +1,1 @@
-"""The faults at the calls to ``--dependency`` and ``--output-http``."""
+"""The faults at dependency calls: the application's round trips to ``--dependency`` and ``--output-http``."""

@@ -1,4 +1,7 @@
-"""The base class of the faults at calls, which places them at the first record and at a later one."""
+"""The base class of the faults at dependency calls.
+
+By default, these faults are placed at the first call, and at the calls for a later record.
+"""
 
 from __future__ import annotations
 
@@ -14,11 +17,14 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 MAX_CALLS_OF_RECORD = 6
-"""The most calls of one record that get a case each."""
+"""The maximum number of dependency calls for a single record that each get a case of their own."""
 
 
 class CallFault(DeliveryFault):
-    """A fault whose point counts only the calls that are work."""
+    """A fault at the nth call to a dependency.
+
+    Only calls that process records are numbered. Health checks and calls during startup, for example, are not.
+    """
 
     default_apis: ClassVar[Collection[str]] = CALL_APIS
     only_apis: ClassVar[Sequence[str]] = CALL_APIS
@@ -26,7 +32,10 @@ class CallFault(DeliveryFault):
 
     @classmethod
     def select_calls(cls, profile: CallProfile) -> Iterable[int]:
-        """Return the later calls that get it. Each may have its own handling of errors."""
+        """Return the numbers of the dependency calls that get this fault by default, in addition to the first call.
+
+        Several calls are chosen, because the application may handle the errors of each call differently.
+        """
         half = MAX_CALLS_OF_RECORD // 2
         return [*profile.later_record[:half], *profile.later_record[-half:], *profile.unusual_calls]
 
@@ -54,6 +63,6 @@ class CallFault(DeliveryFault):
         return True
 
     def announce(self, run: RunContext, action: str) -> None:
-        """Note that it has triggered. The address of the dependency completes ``action``."""
+        """Record that the fault has triggered. The timeline shows ``action``, followed by the dependency's address."""
         address = run.endpoints[self.point.api].port.dependency.listen
         run.state.record_failed_call(f"{action} {address}  <- {self.fault}", is_held=not self.is_fatal_error)

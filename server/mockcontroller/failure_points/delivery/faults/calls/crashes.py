@@ -1,4 +1,4 @@
-"""The faults that kill the application while a call is held."""
+"""The faults that kill the application while a dependency call is held."""
 
 from __future__ import annotations
 
@@ -23,9 +23,15 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 _MAX_SLOW_CALLS = 2
-"""A correct application waits out the whole hold in each of these default cases."""
+"""The maximum number of default ``slow-call`` cases.
+
+Each case takes long, because a correct application waits out the whole hold.
+"""
 _RECORDS_AFTER_MIDDLE = 2
-"""The middle of the input is often the end of a partition, where no later record can overtake the held one."""
+"""How many records after the middle of the input ``slow-call`` holds its dependency call.
+
+The middle of the input is often the end of a partition, where no later record can overtake the held one.
+"""
 
 
 class _CrashAfterHold(Interruption):
@@ -57,7 +63,10 @@ class _CrashAfterHold(Interruption):
 
 
 class CrashInCall(_CrashAfterHold):
-    """The calls are held, and then the application is killed. That finds a commit that overtakes a write."""
+    """Holds all calls to a dependency, and then kills the application.
+
+    This fault finds an application that commits an offset before the record's write to the dependency has finished.
+    """
 
     name = delayed_form = "crash-in-call"
     effect = "it is killed while {request} is held"
@@ -69,9 +78,9 @@ class CrashInCall(_CrashAfterHold):
 
 
 class SlowCall(_CrashAfterHold):
-    """One call is held while the others pass, and then the application is killed.
+    """Holds one dependency call while the other calls pass, and then kills the application.
 
-    That finds a worker pool which commits a later record of a partition before an earlier one has finished.
+    This fault finds a worker pool that commits a later record of a partition before an earlier record has finished.
     """
 
     name = delayed_form = "slow-call"
@@ -83,7 +92,7 @@ class SlowCall(_CrashAfterHold):
 
     @classmethod
     def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
-        """Yield a later call of each dependency, and then the first call of each."""
+        """Yield a call for a later record for each dependency, and then the first call of each dependency."""
         points = [
             [Point(api, nth) for nth in dict.fromkeys([_choose_later_call(profile), 1])]
             for api, profile in baseline.call_profiles.items()

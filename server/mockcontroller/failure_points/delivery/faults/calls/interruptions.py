@@ -1,4 +1,4 @@
-"""The base class of the faults that hold a call, and then cut the application off from its dependency."""
+"""The base class of the faults that hold a dependency call, and then cut the application off from the dependency."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class _HeldCalls(CallTrigger):
-    """Holds the data of one call, or of all calls from that one on, until their connections are reset."""
+    """Holds the ``nth`` dependency call, and with ``holds_all`` every later one, until their connections are reset."""
 
     def __init__(self, endpoint: Endpoint, nth: int, *, holds_all: bool) -> None:
         super().__init__(endpoint, nth)
@@ -32,10 +32,16 @@ class _HeldCalls(CallTrigger):
 
 
 class Interruption(CallFault):
-    """A subclass needs `_interrupt`. The held calls are discarded afterwards, and the dependency is back."""
+    """A fault that holds a dependency call, and then interrupts the application as the subclass's `_interrupt` defines.
+
+    After the interruption, the held calls are discarded, and the dependency accepts connections again.
+    """
 
     holds_all_calls: ClassVar[bool] = True
-    """Whether the fault affects each connection. A pool gets past a single held call with another connection."""
+    """Whether the fault holds the dependency calls on all connections, and not only a single call.
+
+    If only one call is held, a connection pool can continue on another connection.
+    """
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> CallTrigger:
         held = _HeldCalls(run.endpoints[self.point.api], self.point.nth, holds_all=self.holds_all_calls)
@@ -49,7 +55,8 @@ class Interruption(CallFault):
         await held.triggered.wait()
         assert held.call is not None
         process = run.state.find_sender(held.call)
-        # A restart waits for this, or an application that exits would use up its restarts.
+        # A restart of the application waits for this lock. Otherwise an application that exits on the error would use
+        # up its restarts during the interruption.
         async with run.state.change_cluster():
             await self._interrupt(run, process, self.words["delay"] + held.endpoint.profile.longest_pause_s)
             held.endpoint.port.refuse()
@@ -60,7 +67,11 @@ class Interruption(CallFault):
             held.endpoint.open()
 
     async def _require_work(self, run: RunContext, process: ApplicationProcess) -> StoredOutput:
-        """Let the case count only if output is still to come. A poll whose size varies passes for work."""
+        """Return the output so far. If the output is already complete, record that the case does not count.
+
+        The held dependency call then cannot have been work on a record. Calls are classified by their size, so a poll
+        whose size varies can be mistaken for work.
+        """
         stored = await StoredOutput.read(run, process)
         if stored.is_complete:
             run.state.add_obstacle("the output was already complete at that call")

@@ -39,13 +39,16 @@ class _Outage(Interruption):
 
 
 class Outage(_Outage):
-    """The connections are reset and refused, at most until the application exits. That finds an ignored error."""
+    """Resets and refuses the connections to a dependency, until the delay has passed or the application exits.
+
+    This fault finds an application that ignores an error from its dependency.
+    """
 
     name = delayed_form = "outage"
     effect = "the dependency goes down at {request}"
     usage = "'outage [delay=SECONDS]'"
     default_delay_s = 5.0
-    """Longer than a few retries with the usual backoff."""
+    """The default length of the outage, which is longer than a few retries with a common backoff."""
     trigger = "a failing database or API, which makes the handler throw"
 
     @classmethod
@@ -67,9 +70,10 @@ class Outage(_Outage):
 
 
 class LongOutage(_Outage):
-    """The outage lasts until the application exits, commits past a record or writes a dead letter.
+    """An outage of a dependency that lasts until the application gives up on a record, or at most for the delay.
 
-    That finds the code which runs after the last retry, and drops the record.
+    The application has given up when it exits, commits past an unstored record, or writes to a dead-letter topic. This
+    fault finds code that drops the record after the last retry.
     """
 
     name = delayed_form = "long-outage"
@@ -84,7 +88,8 @@ class LongOutage(_Outage):
     def list_own_points(cls, baseline: Baseline) -> Iterator[BaselineRequest]:
         for api, profile in baseline.call_profiles.items():
             if profile.work_count:
-                # The last call of a record usually stores it. But the last call of a run may follow all output.
+                # The last dependency call for a record usually stores the record. But the last call of the whole run
+                # may come after all output is stored.
                 calls = profile.later_record
                 nth = calls[-1] if calls[-1] < profile.work_count else calls[0]
                 yield BaselineRequest(Point(api, nth), refusal=None)
@@ -94,7 +99,7 @@ class LongOutage(_Outage):
         return super().describe_untried(baseline) if baseline.call_profiles else None
 
     async def _wait_for_end(self, run: RunContext, process: ApplicationProcess, seconds: float) -> None:
-        # A commit from before the outage is no response to it.
+        # A commit from before the outage is not a reaction to the outage, so it is ignored.
         commits = CommitWatch(run, process, known_count=run.traffic.measure_commits().committed_count)
         letters = _LetterWatch(run)
         with trio.move_on_after(seconds) as limit:
@@ -119,7 +124,7 @@ class LongOutage(_Outage):
 
 
 class _LetterWatch:
-    """Looks for the value of an input in a topic that lacks that value without faults."""
+    """Detects dead letters: records that carry an input's value to a topic which lacks that value in the baseline."""
 
     def __init__(self, run: RunContext) -> None:
         assert run.reference is not None
@@ -129,7 +134,7 @@ class _LetterWatch:
         self._unusual_values: dict[str, list[bytes | None]] = {}
 
     def has_new_letter(self) -> bool:
-        """Return whether the application has sent such a record since the last look."""
+        """Return whether the application has sent a dead letter since the previous check."""
         workspace = self._run.workspace
         batches = self._run.traffic.sent[self._known_count :]
         self._known_count += len(batches)

@@ -1,4 +1,4 @@
-"""The faults at the response to one call."""
+"""The faults that drop or replace the response to one dependency call."""
 
 from __future__ import annotations
 
@@ -26,11 +26,14 @@ if TYPE_CHECKING:
 _UNAVAILABLE_FORM = re.compile(r"http-503(?:\s+route=(?P<route>\S+))?")
 _MAX_ROUTES = 6
 _SEARCH_S = 20.0
-"""For how long in total the responses may wait for the output command."""
+"""The total time for which ``lost-response`` may delay dependency calls while it runs ``--output-command``."""
 
 
 class LostCallResponse(CallFault):
-    """A call arrives, and the connections are reset in place of its response. That finds duplicates."""
+    """Lets a call reach the dependency, and then resets the connections instead of delivering the response.
+
+    This fault finds duplicates, which arise when the application repeats a call that has already taken effect.
+    """
 
     name = "lost-response"
     effect = "a response is lost, at or after {request}"
@@ -45,7 +48,10 @@ class LostCallResponse(CallFault):
 
 
 class Unavailable(CallFault):
-    """One request gets the status 503, and is not stored. That finds a status that is not checked."""
+    """Responds to one HTTP request with the status 503, and does not store the request.
+
+    This fault finds an application that does not check the status of a response.
+    """
 
     name = "http-503"
     effect = "{request} gets the status 503"
@@ -62,7 +68,10 @@ class Unavailable(CallFault):
 
     @classmethod
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
-        """Add a case for each of several routes, since an application may check the status of only some."""
+        """Return the default cases, plus one for each HTTP route if the application uses several routes.
+
+        An application may check the response status on only some of its routes.
+        """
         routes = _list_routes(baseline)[:_MAX_ROUTES]
         route_cases = [f"{cls.name} route={route}@{HTTP_API}#1" for route in routes if len(routes) > 1]
         return [*super().list_required_cases(baseline), *route_cases]
@@ -75,7 +84,7 @@ class Unavailable(CallFault):
 
     @property
     def route(self) -> str | None:
-        """The only route whose requests are counted, if it names one."""
+        """The HTTP route from ``route=``, or ``None``. With a route, only the requests to that route are counted."""
         match = _UNAVAILABLE_FORM.fullmatch(self.fault)
         assert match is not None
         return match["route"]
@@ -121,9 +130,11 @@ class _LostResponse(_SingleHit):
 
 
 class _LostWriteResponse(_LostResponse):
-    """Waits for the first response after which ``--output-command`` shows a change, as that to a commit.
+    """Drops the first response of the dependency after which ``--output-command`` shows changed output.
 
-    An earlier one would only roll back a transaction. All responses wait for that look, so none escapes the reset.
+    That is typically the response to a database commit. Dropping an earlier response would only roll back the
+    transaction. All responses wait while the command runs, so that none reaches the application before the connections
+    are reset.
     """
 
     def __init__(self, run: RunContext, fault: CallFault) -> None:
@@ -132,7 +143,7 @@ class _LostWriteResponse(_LostResponse):
         self._earlier_lines: Counter[str] | None = None
         self._search_s = 0.0
         self._is_bypassed = False
-        """Whether the lines have changed between two calls, and so are stored somewhere else."""
+        """Whether the output lines changed between two dependency calls, which shows that they are stored elsewhere."""
         self._latest_call: Call | None = None
 
     async def pass_request(self, call: Call) -> None:

@@ -1,4 +1,4 @@
-"""Shows a fault how much of its output a running application has stored."""
+"""Lets a fault see how much output the running application has stored so far."""
 
 from __future__ import annotations
 
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.process.client_process import ClientProcess
 
 _TIMEOUT_S = 5.0
-"""The output command may wait for a lock that the held application has."""
+"""The time limit for reading the output. ``--output-command`` may block on a lock that the held application has."""
 
 
 class StoredOutput(NamedTuple):
     """The output so far, compared with that of a run without faults."""
 
     lines: Counter[str] | None
-    """The compared lines, unless they cannot be read now."""
+    """How often each output line occurs, or ``None`` if the lines cannot be read now."""
     size: int
     """The number of records and lines."""
     lacks_lines: bool
@@ -30,7 +30,7 @@ class StoredOutput(NamedTuple):
 
     @classmethod
     async def read(cls, run: RunContext, process: ClientProcess) -> StoredOutput:
-        """Look at the output."""
+        """Read the application's current output, and compare it with the output of the baseline."""
         usual = run.reference
         assert usual is not None
         written_count = sum(run.traffic.written_counts[topic] for topic in run.output_topics)
@@ -51,11 +51,13 @@ class StoredOutput(NamedTuple):
 
 
 class CommitWatch:
-    """Tells whether a commit has passed a record whose output is not stored.
+    """Detects when the application commits the offset of a record whose output is not yet stored.
 
-    A call cannot be traced to its record, so the watch compares numbers. It errs for an application that filters its
-    input. A fault that it ends early must therefore call ``record_shortened_hold``.
-    Commits up to ``known_count`` records are not examined.
+    A dependency call cannot be traced to its record, so this class compares the number of committed records with the
+    number of outputs. That gives false alarms for an application that filters its input. A fault that ends early
+    because of this check must therefore invoke ``record_shortened_hold``.
+
+    ``known_count`` is the number of records that were already committed. Their commits are not examined.
     """
 
     def __init__(self, run: RunContext, process: ClientProcess, known_count: int = 0) -> None:
@@ -64,7 +66,10 @@ class CommitWatch:
         self._known_count = known_count
 
     async def has_early_commit(self) -> bool:
-        """Return whether a commit since the last look covers more records than the output has."""
+        """Return whether there is a new commit that seems to cover a record whose output is not stored.
+
+        That is assumed if the commits cover more records than the output has, or all records that were fetched.
+        """
         # The commits are measured first, since a record may be stored and committed while the output is read.
         extent = self._run.traffic.measure_commits()
         if extent.committed_count == self._known_count:

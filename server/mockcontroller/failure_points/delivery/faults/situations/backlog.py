@@ -1,4 +1,4 @@
-"""The situation in which an idle service gets many copies of its input at once, and the two runs that check it."""
+"""The situation in which an idle service gets many copies of its input at once, and its two control runs."""
 
 from __future__ import annotations
 
@@ -31,18 +31,21 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 DEFAULT_RECORDS = 1500
-"""More than the usual limits of a poll and of a queue, which are 500 and 1,000."""
+"""The default size of a backlog. This exceeds the common limits of a poll (500 records) and of a queue (1,000)."""
 MAX_RECORDS = 50_000
 _MAX_DEFAULT_S = 180.0
 _IDLE_S = 1.0
-"""This follows the quiet time, so that each consumer waits in a Fetch when the backlog arrives."""
+"""An extra wait after the service's quiet time, so that each consumer waits in a Fetch when the backlog arrives."""
 _PORTION_SIZE = 20
 _RECEIPT_INTERVAL_S = 0.2
 _FORM = re.compile(r"backlog(?:\s+records=(?P<count>\S*))?")
 
 
 class _Copies(Situation):
-    """The service processes its whole input, and then gets copies. ``words`` has the size of the backlog."""
+    """A situation in which the service processes its whole input, and then gets copies of that input with new ids.
+
+    ``words["records"]`` is the number of copies in the backlog.
+    """
 
     plan = Arrival(has_copies=True)
 
@@ -75,7 +78,10 @@ class _Copies(Situation):
 
 
 class Backlog(_Copies):
-    """More records arrive than one poll takes. That finds a queue that overflows, and a limit that is never lifted."""
+    """Writes more records at once than one poll returns.
+
+    This situation finds a queue that overflows, and a service that pauses at a limit and never resumes.
+    """
 
     name = "backlog"
     usage = "'backlog [records=N]'"
@@ -143,25 +149,32 @@ class Backlog(_Copies):
 
 
 class OneCopyEach(_Copies):
-    """The service gets one copy of each record. A backlog counts only if the service treats those as it should."""
+    """A control run in which the service gets just one copy of each input record.
+
+    The case ``backlog`` counts only if the service processes these copies correctly.
+    """
 
     name = "one-copy-each"
     plan = Arrival(has_copies=True, may_reject_copies=True)
 
     def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
-        # The last ids are the longest, and the furthest from those that the service may know.
+        # The last round of copies has the longest ids, which differ most from any ids that the service may know.
         return rounds[-1]
 
 
 class InPortions(_Copies):
-    """The copies of a backlog arrive in small portions. This is the control of a backlog that lacks records."""
+    """A control run in which the copies of a backlog arrive in small portions, and not all at once.
+
+    This control is run if records are missing after a backlog, to show whether the size of the backlog was the cause.
+    """
 
     name = "in-portions"
 
     def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
-        """Put two copies of each original into one portion.
+        """Return the copies in an order that puts two copies of the same original into one portion.
 
-        In a backlog, one poll has many copies of an original. A service may rightly keep only the latest of those.
+        In a real backlog, one poll returns many copies of an original, and a service may rightly keep only the latest
+        of them. The control must provoke that behaviour too.
         """
         size = _PORTION_SIZE // 2
         places = [(number, index) for number, copies in enumerate(rounds) for index in range(len(copies))]
@@ -172,14 +185,15 @@ class InPortions(_Copies):
         allowed_count = receipts.missing_count
         for start in range(0, len(copies), _PORTION_SIZE):
             await run.write_copies(copies[start : start + _PORTION_SIZE])
-            # Each portion that never arrives costs a long wait, and one of them decides the control.
+            # Each portion that never reaches the output costs a long wait, and a single missing portion already decides
+            # the control. So the runner stops waiting after the first.
             if allowed_count < _PORTION_SIZE or receipts.holds_output:
                 await _wait_for_portion(run, receipts, allowed_count)
                 allowed_count = max(allowed_count, receipts.missing_count)
 
 
 async def _wait_for_portion(run: RunContext, receipts: Receipts, allowed_count: int) -> None:
-    """Return once at most that many ids are missing, or the service is done without them."""
+    """Wait until at most ``allowed_count`` ids are missing from the output, or the service is done without them."""
 
     async def wait_until_done() -> None:
         await run.state.staging.wait_for(Progress.DONE)
@@ -226,7 +240,10 @@ def _find_obstacle(baseline: Baseline, count: int) -> str | None:
 
 
 def _find_objection(baseline: Baseline) -> str | None:
-    """Return a clause on why a backlog is no default, although the user may name it."""
+    """Return a clause on why ``backlog`` is not a default case for this service, or ``None`` if nothing objects.
+
+    The user can still request the case with ``--faults``.
+    """
     if baseline.outputs.has_command and not baseline.settings.dependency:
         return "it stores invented records, and without --dependency nothing shows that the store is a throwaway one"
     seconds = estimate_seconds(baseline, DEFAULT_RECORDS)

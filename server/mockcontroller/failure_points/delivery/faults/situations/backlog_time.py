@@ -11,13 +11,13 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 _RUN_COUNT = 2
-"""A backlog follows a run with one copy of each record."""
+"""The number of runs in a backlog case: the control with one copy of each record, and the backlog itself."""
 
 
 def estimate_seconds(baseline: Baseline, record_count: int) -> float:
-    """Return the time of a case with that many further records.
+    """Return the estimated seconds for a backlog case with ``record_count`` copies.
 
-    The estimate is too low for a service that works slowly and then writes its whole input in one or two batches.
+    The estimate is too low for a service that works slowly and then writes its whole output in one or two batches.
     """
     input_count = max(len(baseline.list_work(baseline.first.ledger)), 1)
     return min(
@@ -27,17 +27,20 @@ def estimate_seconds(baseline: Baseline, record_count: int) -> float:
 
 
 def _measure_work_s(ledger: Ledger, baseline: Baseline) -> float:
-    """Return the time that the slowest output of a run has taken."""
+    """Return the seconds that a run spent writing its slowest output, not counting the longest pause."""
     work_s = 0.0
     for times in _list_output_times(ledger, baseline):
         gaps = [later - earlier for earlier, later in pairwise(sorted(times))]
-        # The longest pause is rather a timer or a warm-up, and does not grow with the input.
+        # The longest pause is probably a timer or a warm-up, which does not grow with the input.
         work_s = max(work_s, sum(gaps) - max(gaps, default=0))
     return work_s
 
 
 def _list_output_times(ledger: Ledger, baseline: Baseline) -> list[list[float]]:
-    """Return the times of the writes to each judged topic and of the calls to each dependency, or else of commits."""
+    """Return a list of times for each output: the writes to each judged topic, and the calls to each dependency.
+
+    If the run has neither judged topics nor dependencies, the only list has the times of the offset commits.
+    """
     times_by_api = defaultdict(list)
     for request in ledger.requests:
         times_by_api[request.api].append(0.0 if request.completion is None else request.completion.time)

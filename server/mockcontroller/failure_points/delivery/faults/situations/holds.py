@@ -1,4 +1,4 @@
-"""Holds the requests and calls of a service, so that a step of a situation meets work under way."""
+"""Holds a service's Kafka requests and dependency calls, so that a situation can act while work is in progress."""
 
 from __future__ import annotations
 
@@ -24,13 +24,15 @@ _COMMIT_APIS = ("OffsetCommit", "ShareAcknowledge")
 def hold_writes(
     run: RunContext, apis: Sequence[str], is_sender: Callable[[str], bool], *, discards: bool
 ) -> Iterator[Callable[[], bool]]:
-    """Hold the writes on some connections, and yield a function that tells whether one has come.
+    """Hold the writes of one instance during the block, and yield a function that tells whether any write is held.
 
-    Those are the calls that store its output, and the first of the ``apis`` that the service uses. If it has neither,
-    its commits are held, which at least keeps it from its next records.
+    ``is_sender`` selects the connections of the instance by their address. The writes are the dependency calls that
+    store the service's output, and the requests of the first API in ``apis`` that the service uses. If the service has
+    neither, its commits are held instead, which at least keeps it from moving on to its next records.
     """
     assert run.reference is not None
-    # Otherwise a call to --dependency is rather a lookup, and holding it would keep the service from its write.
+    # If no database is judged, a call to --dependency is probably a lookup, and holding it would keep the service from
+    # reaching its write.
     has_database = run.outputs.has_command or run.outputs.is_printed
     endpoints = [endpoint for name, endpoint in run.endpoints.items() if has_database or name == HTTP_API]
     candidates = apis if endpoints else [*apis, *_COMMIT_APIS]

@@ -32,13 +32,22 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 _WRITE_WAIT_S = 2.0
-"""A service that has not written by then has the records in a buffer, which is work under way too."""
+"""How long a situation waits for the service to send a write that can be held.
+
+A service that has not written by then has the records in a buffer, which also counts as work in progress.
+"""
 _REBALANCE_WAIT_S = 5.0
-"""Longer than the default of heartbeat.interval.ms, after which a member knows of a rebalance."""
+"""How long a situation waits for a rebalance to take effect.
+
+This is longer than the default of heartbeat.interval.ms, within which a member learns of a rebalance.
+"""
 
 
 class TwoInstances(Situation):
-    """The first instance begins alone, as in production, where the second joins a group that has offsets."""
+    """The base class of the situations with a second instance of the service.
+
+    The first instance begins alone, so that the second joins a group that already has offsets, as in production.
+    """
 
     needs_second_instance = True
     plan = Arrival(first_parts=1)
@@ -77,7 +86,7 @@ class TwoInstances(Situation):
 
 
 class SideBySide(TwoInstances):
-    """Both instances process the input, and nothing disturbs them. This is the control of the other two."""
+    """The control run for `Handover` and `Takeover`: both instances process the input, and nothing disturbs them."""
 
     name = "side-by-side"
 
@@ -89,7 +98,10 @@ class SideBySide(TwoInstances):
 
 
 class Handover(TwoInstances):
-    """The second joins during the first one's work, and later leaves. That finds wrong offsets at a revocation."""
+    """A second instance joins the group while the first is processing records, and later leaves on SIGTERM.
+
+    This situation finds a service that commits wrong offsets when its partitions are revoked.
+    """
 
     name = "handover"
     effect = "a second instance joins and leaves"
@@ -122,7 +134,10 @@ class Handover(TwoInstances):
 
 
 class Takeover(TwoInstances):
-    """The second crashes during its work, and the first goes on. That finds a wrong start in a further partition."""
+    """The second instance is killed while it is processing records, and the first instance takes over its partitions.
+
+    This situation finds a service that starts at a wrong offset in a newly assigned partition.
+    """
 
     name = "takeover"
     effect = "a second instance joins and is killed"
@@ -158,9 +173,10 @@ class Takeover(TwoInstances):
 
 
 async def _go_on_without_second(run: RunContext, nursery: trio.Nursery) -> None:
-    """Write the rest. The wait for the locks and transactions of the ended instance is no stall.
+    """Write the rest of the input after the second instance has ended, and resolve what that instance left open.
 
-    Only that instance may be able to commit its transaction, so it is restarted before the runner aborts that.
+    The time spent waiting for the instance's share-group locks and transactions does not count as a stall. Perhaps only
+    the second instance can commit its open transaction, so it is restarted before the runner aborts the transaction.
     """
     with run.state.keep_waiting():
         await write_parts(run, PART_COUNT)

@@ -28,7 +28,10 @@ _COMMIT_APIS = ("OffsetCommit", "TxnOffsetCommit")
 
 
 class Resume(Situation):
-    """The service commits half of its input and is stopped. That finds a restart at another offset."""
+    """The service commits the first half of its input and is stopped. The rest is written before it restarts.
+
+    This situation finds a service that does not resume at its committed offset.
+    """
 
     name = "resume"
     effect = "it is stopped, and restarts with new input"
@@ -56,7 +59,10 @@ class Resume(Situation):
 
 
 class ExpiredOffset(Resume):
-    """Retention has also passed its committed offset. That finds a skip to the end, and an endless retry."""
+    """Like `Resume`, but retention deletes records past the committed offset while the service is down.
+
+    This situation finds a service that then skips to the end of the partition, or that retries its Fetch for ever.
+    """
 
     name = "expired-offset"
     effect = "retention passes its offset while it is down"
@@ -73,7 +79,10 @@ class ExpiredOffset(Resume):
 
 
 class NoOffset(Situation):
-    """The service gets its first input, and crashes before its first commit. That shows what ``latest`` loses."""
+    """The service is killed after it has fetched its first input, but before it has committed any of that input.
+
+    This situation shows which records ``auto.offset.reset=latest`` loses at the restart.
+    """
 
     name = "no-offset"
     effect = "it is killed before its first commit"
@@ -98,7 +107,8 @@ class NoOffset(Situation):
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         run.state.expect_crash()
         await wait_until(lambda: run.state.has_input, math.inf)
-        # Earlier commits pass, since committing its start is how a service can be safe at latest.
+        # Commits from before the input is written are not held, since a service that starts at the latest offset can
+        # protect itself by committing its start position.
         with hold_requests(run, lambda request: request.api in _COMMIT_APIS, discards=True):
             await write_parts(run, PARTS_BEFORE_POINT)
             await wait_until(run.has_work, math.inf)
@@ -111,7 +121,7 @@ class NoOffset(Situation):
 
 
 async def _read_offsets(run: RunContext) -> dict[Partition, int] | None:
-    """Return the committed offsets, unless the service keeps its position elsewhere."""
+    """Return the service's committed offsets, or ``None`` if the service keeps its position outside Kafka's groups."""
     assert run.reference is not None
     if not run.reference.groups:
         return None

@@ -20,11 +20,11 @@ if TYPE_CHECKING:
 
 
 class NotMetError(Exception):
-    """The situation cannot be brought about in this run. The message says why."""
+    """Raised if the situation cannot be brought about in this run. The message says why."""
 
 
 class _Steps:
-    """The trigger of a situation. Its removal cancels the steps that are left."""
+    """The trigger of a situation. Removing the trigger cancels the situation's remaining steps."""
 
     def __init__(self, run: RunContext, hits: int) -> None:
         self.hits = hits
@@ -39,7 +39,10 @@ class _Steps:
 
 
 class Situation(DeliveryFault):
-    """A subclass needs `plan` and `play`. Any input that it has not written by its end is written then."""
+    """A case in which the input of a service arrives in parts, and something happens between the parts.
+
+    A subclass must define `plan` and `play`. Any input that `play` has not written is written when `play` ends.
+    """
 
     default_apis = only_apis = (INPUT_API,)
     needs_service = True
@@ -48,17 +51,20 @@ class Situation(DeliveryFault):
 
     plan: ClassVar[Arrival]
     order: ClassVar[int | None] = None
-    """As in ``Rank``. Without one, it comes on top of a service's limit."""
+    """The priority of the situation among a service's default cases, as in ``Rank``.
+
+    With ``None``, the case does not count against the service's limit on cases.
+    """
     is_met_at_start: ClassVar[bool] = False
-    """Whether its first input is all that it takes, so that its case counts even if the service gets no further."""
+    """Whether the initial input alone creates the situation, so the case counts even if the service gets no further."""
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
-        """Carry out its steps. It may raise `NotMetError`."""
+        """Carry out the steps of the situation. Raises `NotMetError` if the situation cannot be brought about."""
         raise NotImplementedError
 
     @classmethod
     def find_point(cls, baseline: Baseline) -> Point:
-        """Return the input record before which it occurs by default."""
+        """Return the default point of the situation, which is the number of the input record before which it occurs."""
         return Point(INPUT_API, count_topic_records(baseline) // 2 + 1)
 
     @classmethod
@@ -101,7 +107,7 @@ class Situation(DeliveryFault):
         return True
 
     def announce(self, run: RunContext, action: str) -> None:
-        """Add its decisive step to the timeline."""
+        """Add the situation's decisive step to the timeline, marked as the fault."""
         run.state.record_intervention(f"{action}  <- {self.fault}", is_fault=True)
 
     def arm(self, run: RunContext, nursery: trio.Nursery) -> _Steps:
@@ -133,20 +139,20 @@ def count_topic_records(baseline: Baseline) -> int:
 
 
 async def write_parts(run: RunContext, part_count: int) -> None:
-    """Write the input up to that many parts, with a line in the timeline."""
+    """Write the input until its first ``part_count`` parts are in the topics, and add a line to the timeline."""
     if run.feed.part_count < part_count:
         run.state.record_intervention("writes the rest of the input" if part_count == PART_COUNT else "writes input")
         await run.write_input(part_count)
 
 
 async def process_parts(run: RunContext, part_count: int) -> None:
-    """Write the input up to that many parts, and wait until the service is done with them."""
+    """Write the input until its first ``part_count`` parts are in the topics, and wait until the service is done."""
     await write_parts(run, part_count)
     await run.state.staging.wait_for(Progress.DONE)
 
 
 async def wait_until(condition: Callable[[], object], seconds: float) -> None:
-    """Return once the condition holds, or after that time."""
+    """Return once the condition is true, or at the latest after ``seconds``."""
     with trio.move_on_after(seconds):
         while not condition():  # noqa: ASYNC110 - no single event tells that
             await trio.sleep(POLL_S)

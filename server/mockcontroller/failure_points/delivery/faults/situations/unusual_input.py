@@ -1,4 +1,4 @@
-"""The situations in which the input is less tidy than a new topic's."""
+"""The situations in which the input has gaps in its offsets or bad records, and the control run of the situations."""
 
 from __future__ import annotations
 
@@ -17,7 +17,11 @@ if TYPE_CHECKING:
 
 
 class _UnusualInput(Situation):
-    """The last part comes later. Only its commit passes a batch that the service has dropped."""
+    """A situation whose unusual input is there from the start, except for the last part.
+
+    The last part is written once the service has picked up the others. If the service drops a batch, only the commit of
+    a later record moves its offset past that batch, and so reveals the loss.
+    """
 
     is_met_at_start = True
     description: ClassVar[str]
@@ -28,7 +32,10 @@ class _UnusualInput(Situation):
 
 
 class Gaps(_UnusualInput):
-    """The markers of committed transactions take offsets. That finds code that counts on consecutive ones."""
+    """Writes the input in transactions, whose commit markers leave gaps in the offsets.
+
+    This situation finds code that relies on consecutive offsets.
+    """
 
     name = "gaps"
     effect = "the input has gaps in its offsets"
@@ -47,7 +54,10 @@ class Gaps(_UnusualInput):
 
 
 class BadRecord(_UnusualInput):
-    """A tombstone and an undecodable record are among the input. That finds a batch that is dropped with them."""
+    """Puts a tombstone and an undecodable record into the input.
+
+    This situation finds a service that drops a whole batch because one of its records is bad.
+    """
 
     name = "bad-record"
     effect = "it gets a tombstone and an undecodable record"
@@ -62,7 +72,7 @@ class BadRecord(_UnusualInput):
 
 
 class InParts(Situation):
-    """The input arrives in its parts, and nothing else happens. This is the control of the other situations."""
+    """The control run for the other situations: the input arrives in parts, and nothing else happens."""
 
     name = "in-parts"
     plan = Arrival(first_parts=1)

@@ -1,4 +1,4 @@
-"""Records the calls of one run to one dependency, and passes them through its faults."""
+"""Records the calls that the application makes to one dependency in one run, and lets the armed faults act on them."""
 
 from __future__ import annotations
 
@@ -16,11 +16,17 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.dependencies.port import Port
 
 _CLEANUP_S = 0.5
-"""The last record may take further calls after its write or commit, as to clear an outbox."""
+"""How long after a service's last activity a dependency call still counts as work, and not as idle traffic.
+
+The last record may need further calls after its write or commit, for example to clear an outbox table.
+"""
 
 
 class Endpoint:
-    """The server of one run. A subclass speaks to each connection in `serve`."""
+    """The server that receives the application's calls to one dependency during one run.
+
+    A subclass handles each connection in `serve`.
+    """
 
     def __init__(self, port: Port, profile: CallProfile, nursery: trio.Nursery) -> None:
         self.port = port
@@ -36,11 +42,11 @@ class Endpoint:
         self._undecoded_encodings: set[str] = set()
         self._statuses: Counter[tuple[str, int | None]] = Counter()
         self._forwarded_count = 0
-        """The requests for which the target is yet to send its response."""
+        """The number of forwarded requests to which the target, the user's real server, has not yet responded."""
 
     @property
     def log(self) -> CallLog:
-        """The calls so far."""
+        """The dependency calls that this endpoint has received so far."""
         encodings = sorted(self._undecoded_encodings)
         return CallLog(self.port.dependency, list(self._calls), self._invalid_count, encodings, dict(self._statuses))
 
@@ -51,7 +57,7 @@ class Endpoint:
 
     @property
     def pending_count(self) -> int:
-        """The number of calls that still wait for their response."""
+        """The number of dependency calls that wait for a response, without the closing calls that never get one."""
         return sum(not call.has_response and call.size not in self.profile.closing_sizes for call in self._calls)
 
     def open(self) -> None:
@@ -59,14 +65,21 @@ class Endpoint:
         self.port.accept(self.serve, self._nursery)
 
     def begin_run(self, has_work: Callable[[], bool]) -> None:
-        """Forget the calls of the setup. ``has_work`` tells whether the application has got any input."""
+        """Forget the dependency calls that ``--setup`` has made, before the application starts.
+
+        ``has_work`` returns whether the application has received any input. Calls before that belong to its startup.
+        """
         self._has_work = has_work
         self._calls.clear()
         self.stored.clear()
         self._statuses.clear()
 
     def record_stop(self, idle_since: float, *, may_flush: bool) -> None:
-        """Note that a service is stopped, and since when it has had nothing to do."""
+        """Record that the runner is stopping the service, and mark the dependency calls that were not work.
+
+        Calls made well after ``idle_since``, the time of the service's last activity, are marked as idle. Future calls
+        belong to the shutdown, unless the service ``may_flush`` buffered output when it stops.
+        """
         if not may_flush:
             self._phase = Phase.SHUTDOWN
         for call in self._calls:
@@ -74,11 +87,14 @@ class Endpoint:
                 call.phase = Phase.IDLE
 
     async def serve(self, client: trio.SocketStream) -> None:
-        """Serve a connection. Raises ``trio.BrokenResourceError`` if it breaks."""
+        """Serve one connection of the application. Raises ``trio.BrokenResourceError`` if the connection breaks."""
         raise NotImplementedError
 
     async def _reject_target(self) -> None:
-        """End the run, since the target cannot be reached. Only the first such error of any dependency is raised."""
+        """End the run with `UnjudgedRunError`, because the dependency's real server cannot be reached.
+
+        Only the first error of this kind is raised, even if several dependencies are unreachable.
+        """
         dependency = self.port.dependency
         if not self._nursery.cancel_scope.cancel_called:
             raise UnjudgedRunError(
@@ -110,7 +126,7 @@ class Endpoint:
 
 
 def read_peer(client: trio.SocketStream) -> str:
-    """Return the address of a client, or nothing if it has reset its connection already."""
+    """Return the client's address as ``host:port``, or an empty string if the client has reset the connection."""
     try:
         host, port, *_ = client.socket.getpeername()
     except OSError:
@@ -119,37 +135,44 @@ def read_peer(client: trio.SocketStream) -> str:
 
 
 class CallTrigger:
-    """An armed fault. From the ``nth`` call that is work until its removal, it sees the data of all connections."""
+    """An armed fault that waits for a particular dependency call.
+
+    The trigger counts the calls that process records (see `CallProfile.is_work`). From the ``nth`` of those calls until
+    the trigger is removed, the data of all connections goes through `pass_request` and `pass_response`.
+    """
 
     def __init__(self, endpoint: Endpoint, nth: int, route: str | None = None) -> None:
         self.endpoint = endpoint
         self._calls_left = nth
         self._route = route
         self.call: Call | None = None
-        """That call, once it has come."""
+        """The ``nth`` dependency call, at which the fault starts, or ``None`` until that call has arrived."""
         self.hits = 0
         self.failure: str | None = None
         endpoint.triggers.append(self)
 
     @property
     def is_armed(self) -> bool:
-        """Whether it has not been removed."""
+        """Whether the trigger is still active, which it is until `remove`."""
         return self in self.endpoint.triggers
 
     def count(self, call: Call) -> None:
-        """Take in a call that is work. With a route, only the calls of that one count."""
+        """Count a dependency call that processes a record, and keep the call if it is the ``nth``.
+
+        If the trigger has an HTTP route, only the calls to that route are counted.
+        """
         if self.call is None and self._route in (None, call.route):
             self._calls_left -= 1
             if not self._calls_left:
                 self.call = call
 
     async def pass_request(self, call: Call) -> None:
-        """Return once the dependency may get the data."""
+        """Return once the request data may be forwarded to the dependency. A subclass waits here to hold the call."""
 
     async def pass_response(self, call: Call) -> None:
-        """Return once the application may get the data."""
+        """Return once the response data may be forwarded to the application. A subclass may delay or drop it here."""
 
     def remove(self) -> None:
-        """Disarm it."""
+        """Disarm the trigger, so that it sees no further dependency calls."""
         if self.is_armed:
             self.endpoint.triggers.remove(self)

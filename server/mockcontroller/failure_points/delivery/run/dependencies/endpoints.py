@@ -25,7 +25,10 @@ _DRAIN_TIMEOUT_S = 5.0
 def open_endpoints(
     ports: Sequence[Port], profiles: Mapping[str, CallProfile], nursery: trio.Nursery
 ) -> Iterator[dict[str, Endpoint]]:
-    """Serve the ports during the block, and yield their endpoints by their names in a point."""
+    """Serve the ports during the block, and yield their endpoints.
+
+    The key of each endpoint is the name that stands for its dependency after the ``@`` in ``--faults``.
+    """
     endpoints: dict[str, Endpoint] = {}
     for port in ports:
         api = port.dependency.api
@@ -38,7 +41,7 @@ def open_endpoints(
 
 
 async def drain_endpoints(endpoints: Collection[Endpoint]) -> None:
-    """Wait until the targets have handled what an ended process had sent."""
+    """Wait, for a limited time, until the dependencies have handled all that an ended process had sent to them."""
     with trio.move_on_after(_DRAIN_TIMEOUT_S):
         while any(endpoint.is_busy for endpoint in endpoints):  # noqa: ASYNC110 - no single event tells that
             await trio.sleep(POLL_S)

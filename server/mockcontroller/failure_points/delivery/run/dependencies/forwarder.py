@@ -1,4 +1,4 @@
-"""Forwards the connections of ``--dependency`` without parsing them."""
+"""Forwards the application's connections to the real server of a ``--dependency``, without parsing the data."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 
 class Forwarder(Endpoint):
-    """Opens a connection to the target for each one of the application."""
+    """An endpoint that opens one connection to the real server for each connection from the application."""
 
     async def serve(self, client: trio.SocketStream) -> None:
         target = self.port.dependency.target
@@ -21,7 +21,8 @@ class Forwarder(Endpoint):
         try:
             server = await trio.open_tcp_stream(*target)
         except OSError:
-            # In this task, a cancellation while the connection is closed would replace the error.
+            # Another task raises the error. In this task, a cancellation during the closing of the connection would
+            # replace the error.
             self._nursery.start_soon(self._reject_target)
             return
         async with server:
@@ -33,7 +34,7 @@ class Forwarder(Endpoint):
 
         async def forward_responses() -> None:
             async for data in server:
-                # MariaDB speaks first.
+                # A server such as MariaDB sends a greeting before the client has made any call.
                 if call is not None:
                     await self._pass_response(call)
                 await client.send_all(data)

@@ -1,4 +1,4 @@
-"""The server of ``--output-http``. It stands in for an API, or forwards each request to the user's own."""
+"""The server of ``--output-http``, which either simulates an HTTP API or forwards each request to the user's server."""
 
 from __future__ import annotations
 
@@ -27,11 +27,14 @@ _EMPTY_OBJECT = Response(HTTPStatus.OK, [(b"Content-Type", b"application/json")]
 
 
 class UnavailableError(Exception):
-    """A fault raises this for a request that gets the status 503, and is not stored."""
+    """Raised by a fault to make the endpoint respond to a request with the status 503, without storing the request."""
 
 
 class HttpApi(Endpoint):
-    """Stores each request that changes something, if the status of its response is 2xx. Only those are calls."""
+    """An HTTP endpoint that stores the application's modifying requests as output, if their response is 2xx.
+
+    Only modifying requests, such as POST, count as dependency calls that can get a fault. GET, for example, does not.
+    """
 
     async def serve(self, client: trio.SocketStream) -> None:
         connection = ServerConnection(client)
@@ -70,7 +73,8 @@ class HttpApi(Endpoint):
         if target is None:
             self._record_response(request, _EMPTY_OBJECT, records)
             return _EMPTY_OBJECT
-        # The target may store a request after a fault has reset its connection, so another task awaits that status.
+        # The target may store a request after a fault has reset the application's connection, which cancels this task.
+        # So another task waits for the target's response.
         sender, receiver = trio.open_memory_channel[Response](1)
         self._forwarded_count += 1
         self._nursery.start_soon(self._forward, target, request, body, records, sender)
@@ -106,7 +110,7 @@ class HttpApi(Endpoint):
             self.stored += records
 
     def _decode(self, request: h11.Request, body: bytes) -> bytes:
-        """Return the decoded body, or else the body as it is."""
+        """Return the body decoded according to its Content-Encoding, or the unchanged body if it cannot be decoded."""
         values = [value for name, value in request.headers if name == b"content-encoding"]
         encoding = b", ".join(values).decode("ascii", "replace")
         decoded = decode_body(body, encoding)

@@ -1,4 +1,7 @@
-"""Both sides of HTTP/1.1 for ``--output-http``. They use h11, since a fault needs the connection itself."""
+"""The server side and the client side of HTTP/1.1 for ``--output-http``.
+
+Both are built on the low-level library h11, because a fault needs access to the TCP connection.
+"""
 
 from __future__ import annotations
 
@@ -18,11 +21,11 @@ Headers = Sequence[tuple[bytes, bytes]]
 _CONNECTION_HEADERS = frozenset(
     {b"connection", b"keep-alive", b"transfer-encoding", b"te", b"trailer", b"upgrade", b"http2-settings", b"expect"}
 )
-"""These describe one connection, and so are not forwarded."""
+"""The hop-by-hop headers, which apply to a single connection and are therefore not forwarded."""
 
 
 class Response(NamedTuple):
-    """A complete response, without the headers of its connection."""
+    """A complete HTTP response, without hop-by-hop headers such as Connection."""
 
     status: int
     headers: Headers = ()
@@ -61,7 +64,7 @@ class _Connection:
 
 
 class ServerConnection(_Connection):
-    """A connection from the application. Its calls raise ``h11.RemoteProtocolError`` for an invalid request."""
+    """A connection from the application. The methods raise ``h11.RemoteProtocolError`` for an invalid request."""
 
     def __init__(self, stream: trio.SocketStream) -> None:
         super().__init__(stream, h11.SERVER)
@@ -97,7 +100,8 @@ async def forward_request(target: Address, request: h11.Request, body: bytes) ->
     Raises ``OSError`` if the server cannot be reached, and ``trio.BrokenResourceError`` if it sends no valid response.
     """
     headers = _add_length(_select_forwarded(request), body)
-    # The application's own Host stays, so that a link in the response leads back to the faults.
+    # The application's Host header is kept, so that a URL in the response points at the runner's port, where faults are
+    # injected.
     if all(name.lower() != b"host" for name, _ in headers):
         headers.append((b"Host", str(target).encode()))
     start = h11.Request(method=request.method, target=request.target, headers=[*headers, (b"Connection", b"close")])
@@ -119,6 +123,9 @@ def _select_forwarded(message: h11.Request | h11.Response) -> list[tuple[bytes, 
 
 
 def _add_length(headers: Headers, body: bytes) -> list[tuple[bytes, bytes]]:
-    """Return the headers with the length of a body that has come in chunks, or that has none yet."""
+    """Return the headers, with Content-Length added if there is a body and that header is missing.
+
+    The header is missing if the body arrived with chunked transfer encoding, or if the runner has built the response.
+    """
     has_length = any(name.lower() == b"content-length" for name, _ in headers)
     return list(headers) if has_length or not body else [*headers, (b"Content-Length", b"%d" % len(body))]

@@ -25,9 +25,10 @@ _NO_LINGER = struct.pack("hh" if sys.platform == "win32" else "ii", 1, 0)
 
 
 class Port:
-    """The address of a dependency. It stays bound while it refuses, so that no outgoing connection takes it.
+    """The local address at which the application reaches a dependency.
 
-    Raises `UnjudgedRunError` if another server has it.
+    The address stays bound even while the port refuses connections, so that no outgoing connection can take the port
+    number. The constructor raises `UnjudgedRunError` if another server uses the address.
     """
 
     def __init__(self, dependency: Dependency) -> None:
@@ -55,7 +56,7 @@ class Port:
         self._bind()
 
     def reset_connections(self) -> None:
-        """Reset them, and discard what is under way."""
+        """Reset all open connections, and discard the data that is in transit on them."""
         for connection in self.connections:
             connection.cancel()
 
@@ -71,7 +72,8 @@ class Port:
             try:
                 self._sockets.append(_bind_socket(address))
             except OSError as error:
-                # On a machine without IPv6, no other server can have that address either.
+                # A missing alias, such as ::1 on a machine without IPv6, is ignored: no other server can listen there
+                # either.
                 if error.errno not in MISSING_ADDRESS_ERRORS or not self._sockets:
                     self.close()
                     raise self._explain(error) from None
@@ -104,7 +106,8 @@ class Port:
             with connection:
                 yield connection
         except* trio.BrokenResourceError:
-            # A reset could discard the last response, which may say why the server has closed the connection.
+            # The connection is closed normally. A reset could discard the last response, which may say why the server
+            # has closed the connection.
             pass
         finally:
             self.connections.remove(connection)

@@ -25,26 +25,26 @@ if TYPE_CHECKING:
 
 
 class TopicBacklog(NamedTuple):
-    """How far a service has read one topic."""
+    """How far a service has fetched and committed the records of one topic."""
 
     record_count: int
     is_fetched: bool
     """Whether the running process has no record left to fetch."""
     group_count: int
     finished_group_count: int
-    """The number of groups whose offsets leave nothing unread."""
+    """The number of groups that have committed all records of the topic."""
     has_partial_commit: bool = False
-    """Whether a group has committed offsets that leave records unread."""
+    """Whether some group has sent a commit for the topic, but has not committed all of its records."""
 
     @property
     def is_committed(self) -> bool:
-        """Whether it has a group, and the offsets of each leave nothing unread."""
+        """Whether at least one group reads the topic, and every such group has committed all of its records."""
         return 0 < self.group_count == self.finished_group_count
 
 
 @dataclass
 class _Cursor:
-    """A partition's committed records, as far as it was read."""
+    """The committed records that the runner has read from one partition so far, and the next offset to read."""
 
     records: list[Record] = field(default_factory=list)
     offsets: list[int] = field(default_factory=list)
@@ -52,9 +52,10 @@ class _Cursor:
 
 
 class BacklogReader:
-    """Reads each record once. Its calls raise as those of `DirectClient` do.
+    """Measures how many records a service has left to fetch and to commit. Each record is read from Kafka only once.
 
-    If a service ``may_skip`` to the end of a partition, no commit of the skipped records is awaited.
+    ``may_skip`` says that the service may jump to the end of a partition. The runner then does not wait for a commit of
+    the skipped records. The methods raise the errors of `DirectClient`.
     """
 
     def __init__(self, client: DirectClient, traffic: Traffic, *, may_skip: bool = False) -> None:
@@ -65,7 +66,7 @@ class BacklogReader:
         self._cursors: dict[tuple[UUID, int], _Cursor] = defaultdict(_Cursor)
 
     async def catch_up(self, names: Collection[str]) -> bool:
-        """Read the new records of these topics. Returns False if an open transaction hides some."""
+        """Read the new records of these topics. Returns False if an open transaction hides some of the records."""
         is_stable = True
         for topic in self._client.find_topics(names):
             for (_, index), end_offset in (await self._reader.list_end_offsets([topic])).items():
@@ -128,14 +129,14 @@ class BacklogReader:
         cursor = self._cursors[topic.topic_id, index]
         while cursor.next_offset < end_offset:
             try:
-                part, _ = await self._reader.read_chunk(topic, index, cursor.next_offset)
+                chunk, _ = await self._reader.read_chunk(topic, index, cursor.next_offset)
             except BatchError:
                 # The ledger reports such a topic as not checked.
                 cursor.next_offset = end_offset
                 break
-            if part.next_offset == cursor.next_offset:
+            if chunk.next_offset == cursor.next_offset:
                 return False
-            cursor.records += part.records
-            cursor.offsets.extend(record.offset for record in part.records)
-            cursor.next_offset = part.next_offset
+            cursor.records += chunk.records
+            cursor.offsets.extend(record.offset for record in chunk.records)
+            cursor.next_offset = chunk.next_offset
         return True

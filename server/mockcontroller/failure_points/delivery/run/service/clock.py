@@ -1,4 +1,4 @@
-"""Turns the counters of a running service into the times since it has last done anything."""
+"""Records when the counters of a running service change, to tell how long the service has been idle."""
 
 from __future__ import annotations
 
@@ -15,14 +15,17 @@ class ActivityClock:
         self._change_times: dict[str, list[float]] = {}
 
     def update(self, values: Mapping[str, object], now: float) -> None:
-        """Note the current values. An empty first value is no change."""
+        """Record the current value of each source, and the time ``now`` for each source whose value has changed.
+
+        A first value that is zero, False or empty does not count as a change.
+        """
         changed = [source for source, value in values.items() if (value or None) != self._values.get(source)]
         for source in changed:
             self._values[source] = values[source] or None
             self._change_times.setdefault(source, []).append(now)
 
     def get_last_change(self, sources: Collection[str]) -> float:
-        """Return when one of these sources has last changed, or else the start."""
+        """Return the latest time at which any of these sources changed, or the start time if none has changed."""
         times = (self._change_times[source][-1] for source in sources if source in self._change_times)
         return max(times, default=self.start_time)
 

@@ -1,7 +1,7 @@
-"""Decides when a service is done or has stalled. It needs no cluster, so it is tested without brokers.
+"""Decides when a service is done or has stalled. The rules need no cluster, so they are tested without brokers.
 
-The first run waits long, and shows which groups commit and how long the service pauses. Later runs wait only as long
-as that makes necessary.
+In the first run, the runner waits a long time, and learns which groups commit and how long the service pauses. Later
+runs wait only as long as those observations require.
 """
 
 from __future__ import annotations
@@ -21,71 +21,84 @@ if TYPE_CHECKING:
 SHUTDOWN_TIMEOUT_S = 15.0
 """How long after SIGTERM a service is killed."""
 RETRY_WAIT_S = 10.0
-"""Longer than the usual backoff before a retry."""
+"""How long the runner waits for a possible retry. This is longer than the backoff of common clients."""
 
 _FIRST_QUIET_S = 5.0
 _DOUBTFUL_QUIET_S = 15.0
-"""For a first run that has no offsets, or fewer outputs than inputs."""
+"""How long a first run must be idle before it is stopped, if it commits no offsets or has fewer outputs than inputs."""
 _QUIET_S = 1.0
 _QUIET_WITHOUT_OFFSETS_S = 3.0
 _PAUSE_FACTOR = 2
-"""A pause may be this much longer than in the runs without faults, as on a busy machine."""
+"""The factor by which a pause of the service may exceed its longest pause in the baseline, as on a busy machine."""
 _MAX_BATCH_WAIT_S = 5.0
-"""The longest usual time for which a poll collects a batch."""
+"""The longest time for which a consumer's poll is assumed to collect records into one batch."""
 _MAX_POLL_INTERVAL_S = 300.0
 """The default of max.poll.interval.ms."""
 _FIRST_COMMIT_WAIT_S = 65.0
-"""Longer than the default commit intervals, of which Kafka Connect has the longest."""
+"""How long the first run waits for an idle service to commit.
+
+This is longer than the default commit intervals of the common clients, of which Kafka Connect has the longest.
+"""
 
 
 class Status(NamedTuple):
-    """What is known about a running service. Its topics have placeholders."""
+    """A snapshot of what is known about a running service. The topic names in it contain placeholders."""
 
     backlog: Mapping[str, TopicBacklog]
-    """That of the input, and of the topics between its stages."""
+    """How far the service has read each input topic, and each topic between two of its stages."""
     idle_s: float
-    """The time since it has last read, written or committed anything."""
+    """The seconds since the service last read, wrote or committed anything."""
     stuck_s: float
-    """The time since it has last advanced in its input. A write counts only for a new input, as a loop has none."""
+    """The seconds since the service last advanced in its input.
+
+    A write counts as an advance only if it carries the result of a new input, so that an endless loop of writes does
+    not look like progress.
+    """
     output_count: int
     input_count: int = 0
     is_ready: bool = True
-    """Whether it has connected, and its input is there."""
+    """Whether the service has connected, and its input has been written."""
     has_pending_write: bool = False
     """Whether a write has no response yet, or a transaction is open."""
     has_failed_write: bool = False
     has_fatal_error: bool = False
-    """Whether it has got an error that clients do not retry."""
+    """Whether a fault has given the service an error that clients do not retry."""
     may_back_off: bool = False
-    """Whether it has outlasted a long outage, so that it may be silent for long before its next retry."""
+    """Whether the service was still running at the end of a long outage, so that its next retry may be far off."""
     is_rerun: bool = False
-    """Whether it runs once more to deliver missing records. Duplicates may hide those in ``output_count``."""
+    """Whether the service has been started once more, without faults, to see if it delivers the missing records.
+
+    In a rerun, ``output_count`` can look complete although records are missing, because it counts duplicates too.
+    """
     has_lagging_topic: bool = False
-    """Whether a topic has the results of only some inputs."""
+    """Whether a topic that the service writes has the results of some inputs, but not yet of all."""
     is_called: bool = False
     """Whether ``--input-command`` is still running."""
     is_staged: bool = False
-    """Whether its input arrives in parts."""
+    """Whether the input of this run arrives in parts."""
     expects_input: bool = False
-    """Whether more of those are to come."""
+    """Whether a situation still has steps to take, such as writing more parts of the input."""
     may_reject_input: bool = False
-    """Whether its input has bad records, or copies that it is not known to accept."""
+    """Whether the input has bad records, or copies of records that the service is not yet known to accept."""
     missing_id_count: int = 0
-    """The most ids that any output lacks, once the service has got copies of its input."""
+    """The number of input ids missing from the output that lacks the most. This is 0 unless copies were written."""
     holds_output: bool = False
-    """Whether a part of its usual output was still missing then, as if it flushes only at its stop."""
+    """Whether some of the baseline's output was still missing when the copies of the input were written.
+
+    That suggests that the service flushes its output only when it stops.
+    """
     has_polled: bool = True
-    """Whether it has sent a Fetch, before which no situation can have stopped it."""
+    """Whether the process has sent a Fetch. Before that, the input of a situation cannot be why it is stuck."""
 
     @property
     def is_fetched(self) -> bool:
-        """Whether it has nothing left to fetch, and no pending write."""
+        """Whether the service has fetched all its input, has no pending write, and gets no more incoming calls."""
         has_unfetched = any(not backlog.is_fetched for backlog in self.backlog.values())
         return self.is_ready and not self.is_called and not self.has_pending_write and not has_unfetched
 
 
 class Pace:
-    """What the runs without faults have shown about one service, and the rules that depend on it."""
+    """The timing and commit behaviour of one service in the baseline, and the rules for when to stop that service."""
 
     def __init__(self, settings: DeliverySettings) -> None:
         self._settings = settings
@@ -94,15 +107,24 @@ class Pace:
     def reset(self) -> None:
         """Forget all runs, so that the next one counts as the first."""
         self.group_counts: dict[str, int] = {}
-        """By topic, how many groups commit all its records. Their names may differ between runs."""
+        """For each topic, the number of groups that committed all its records in the first run.
+
+        Only the number is kept, because group names may differ between runs.
+        """
         self.endless_topics: set[str] = set()
-        """The topics that it goes on writing without input. Those writes do not delay its stop."""
+        """The topics that the service keeps writing to without input, such as heartbeats.
+
+        Writes to these topics do not delay the stop of the service.
+        """
         self.written_topics: set[str] = set()
         self.is_known = False
         self.waits_for_batches = False
-        """Whether it has left a part of its input uncommitted, although nothing had disturbed it."""
+        """Whether the service seems to commit only full batches.
+
+        This is set when the service leaves a part of its input uncommitted, although no fault has disturbed it.
+        """
         self._topics_without_offsets: list[str] = []
-        """The topics that have no group, or one that does not commit all their records."""
+        """The topics that no group reads, or whose records some group did not all commit in the first run."""
         self._output_count = math.inf
         self._input_count = 0
         self._longest_pause_s = 0.0
@@ -111,7 +133,7 @@ class Pace:
         self._longest_output_wait_s = 0.0
 
     def learn_end(self, status: Status) -> None:
-        """Take in the last status of a run without faults."""
+        """Learn from the final status of a baseline run which groups commit, and how much output to expect."""
         if not self.is_known:
             self.group_counts = {topic: backlog.finished_group_count for topic, backlog in status.backlog.items()}
             self._topics_without_offsets = [
@@ -122,47 +144,50 @@ class Pace:
         self._input_count = status.input_count
 
     def learn_times(self, *, longest_pause_s: float, longest_idle_s: float, longest_stuck_s: float = 0.0) -> None:
-        """Take in the times of a run without faults. A pause is an idle time in which the service seemed done."""
+        """Update the longest times that the service has shown in the baseline.
+
+        A *pause* is an idle period in which the service seemed done, but after which it became active again.
+        """
         self._longest_pause_s = max(self._longest_pause_s, longest_pause_s)
         self._longest_idle_s = max(self._longest_idle_s, longest_idle_s)
         self._longest_stuck_s = max(self._longest_stuck_s, longest_stuck_s)
 
     def learn_output_wait(self, seconds: float) -> None:
-        """Take in a time in which a run without faults had fetched its input, and was silent before an output."""
+        """Record for how long a baseline run was silent, with all its input fetched, before it wrote more output."""
         self._longest_output_wait_s = max(self._longest_output_wait_s, seconds)
 
     @property
     def retry_idle_s(self) -> float:
-        """The idle time after which neither a timer nor a retry is expected."""
+        """How long the service must be idle before the runner expects neither a timer nor a retry to wake it."""
         return max(self._longest_idle_s, self._settings.quiet_time or 0) + RETRY_WAIT_S
 
     def is_caught_up(self, status: Status) -> bool:
-        """Whether only the quiet time separates the service from its stop."""
+        """Whether the service has fetched and committed all that is expected, so that only the quiet time remains."""
         return status.is_fetched and not self._list_uncommitted(status)
 
     def has_taken_input(self, status: Status) -> bool:
-        """Whether a service that has got input would put further records into another batch."""
+        """Whether the service has picked up the input so far, so that records written now would go into a new batch."""
         if self._has_offsets(status) and self.is_caught_up(status):
             return True
-        # A fetch does not show when a poll returns its records.
+        # A Fetch does not show when the client's poll hands the records to the service, so a waiting time decides.
         usual_s = max(self._longest_stuck_s, self._longest_pause_s)
         return status.stuck_s >= min(usual_s, _MAX_BATCH_WAIT_S) + _QUIET_S
 
     def compute_remaining_quiet_s(self, status: Status) -> float:
-        """Return how much longer the service must be idle to count as done. That is infinite while it has work."""
+        """Return how many more seconds the service must be idle to count as done, or infinity while it has work."""
         if not self.is_caught_up(status):
             return math.inf
         return self._choose_quiet_s(status, has_offsets=self._has_offsets(status)) - status.idle_s
 
     def choose_stop(self, status: Status) -> StopReason | None:
-        """Return why the service must be stopped now, if it must."""
+        """Return the reason to stop the service now, or ``None`` if the service should keep running."""
         timeout = self._choose_timeout(status)
         if self._owes_copies(status):
             return StopReason.STALLED if status.stuck_s > max(timeout, self._estimate_poll_s(status)) else None
         if self.is_caught_up(status):
             if self.compute_remaining_quiet_s(status) <= 0:
                 return StopReason.COMMITTED if self._has_offsets(status) else StopReason.QUIET
-            # The quiet time is the runner's, and does not count against the service.
+            # The runner itself imposes the quiet time, so that time does not count against the service's timeout.
             return StopReason.STALLED if status.stuck_s - status.idle_s > timeout else None
 
         is_overdue = status.stuck_s > timeout
@@ -177,13 +202,15 @@ class Pace:
         return StopReason.STALLED if is_overdue else None
 
     def _owes_copies(self, status: Status) -> bool:
-        """Whether copies are neither delivered nor committed, and no incomplete batch explains that.
+        """Whether the service still has to process copies of a backlog, and so must not count as done.
 
-        A client fetches far ahead, so only the ids show that a service which never commits has stopped in a backlog.
+        That is true if copies have neither reached the output nor been committed, unless the service may just be
+        waiting for a batch to fill. A client fetches far ahead of its work. So for a service that never commits, only
+        the missing ids show that it has stopped in the middle of a backlog.
         """
         if not status.missing_id_count or status.holds_output or status.expects_input:
             return False
-        # The usual input has filled a batch, so a batch is at most as large.
+        # The baseline's input was enough to fill a batch, so a batch has at most that many records.
         may_wait_for_batch = self.waits_for_batches or bool(self._topics_without_offsets)
         if may_wait_for_batch and status.missing_id_count < self._input_count:
             return False
@@ -191,8 +218,12 @@ class Pace:
         return bool(self._list_uncommitted(status)) or not has_committed_topic
 
     def _estimate_poll_s(self, status: Status) -> float:
-        """Return how long a service may work on the missing copies before it writes, if one poll has them all."""
-        # A timer looks the same as work, so a timeout that the user has chosen is not extended.
+        """Return how long the service may work silently, if a single poll has returned all the missing copies.
+
+        The estimate scales the baseline's longest wait for output by the number of missing copies. It is 0 if the
+        timeout must not be extended.
+        """
+        # The runner cannot tell a wait for a timer from work, so it does not extend a timeout that the user has chosen.
         if status.may_reject_input or self._settings.timeout != DEFAULT_TIMEOUT_S:
             return 0.0
         seconds = self._longest_output_wait_s * status.missing_id_count / max(self._input_count, 1)
@@ -201,16 +232,20 @@ class Pace:
     def _choose_timeout(self, status: Status) -> float:
         if not status.may_reject_input or not status.has_polled:
             return self._settings.timeout
-        # A stop there is not wrong. It can be an endless retry, in which the service is never idle.
+        # A service may rightly get stuck at input that it rejects, so the timeout is shorter. The runner cannot wait
+        # for idleness instead, since a service in an endless retry is never idle.
         return min(self._settings.timeout, max(self.retry_idle_s, self._longest_stuck_s + RETRY_WAIT_S))
 
     def _explain_idleness(self, status: Status) -> StopReason | None:
-        """Return why a service with uncommitted input will do no more, if that needs no wait for the timeout."""
+        """Return a reason to stop an idle service that is not caught up, without waiting for the whole timeout.
+
+        Returns ``None`` if nothing explains the idleness, so that the service may still continue.
+        """
         may_lack_batch = status.expects_input or (status.is_staged and self.waits_for_batches)
         if status.is_fetched and may_lack_batch:
             return StopReason.UNCOMMITTED
         if status.has_fatal_error and not status.may_back_off and (status.has_polled or not status.is_staged):
-            # This stall is not wrong.
+            # A stall after an error that clients do not retry does not make the case wrong.
             return StopReason.STALLED
         if status.is_fetched and not status.has_failed_write and self._has_usual_output(status):
             # An asynchronous commit is not retried, since the commit of the next record replaces it.
@@ -234,7 +269,7 @@ class Pace:
         return "its output keeps changing", f"raise --timeout if it is slow, or else select its results with {options}"
 
     def describe(self) -> Iterator[str]:
-        """Yield a sentence for each way in which the end of a run is less certain than usual."""
+        """Yield a sentence for the report about each reason why the runner is less sure that the service was done."""
         topics = self._topics_without_offsets
         if self.is_known and (topics or not (self.group_counts or self._settings.input_command)):
             subject = format_names("topic", topics) if topics else "its input"
@@ -248,7 +283,11 @@ class Pace:
             yield f"the service goes on writing to {endless} without input, so it was stopped regardless of that"
 
     def _has_usual_output(self, status: Status) -> bool:
-        """Whether no output seems to be missing. A fault leaves a service that is called with fewer inputs."""
+        """Whether the service has written as much output as in the baseline, and no id of a copy is missing.
+
+        If there are fewer inputs than in the baseline, the expected output shrinks in proportion. That happens when a
+        fault makes incoming calls fail.
+        """
         if status.missing_id_count:
             return False
         share = status.input_count / self._input_count if status.input_count < self._input_count else 1
@@ -270,7 +309,11 @@ class Pace:
         return bool(status.backlog) and all(self._count_groups(*item) for item in status.backlog.items())
 
     def _may_lack_offsets(self, status: Status) -> bool:
-        """Whether missing commits are by design. Commits that end halfway, with little output, look like a stall."""
+        """Whether the service seems to leave records uncommitted by design, and not because it has stalled.
+
+        A stall is assumed if the commits end partway through a topic and there are fewer outputs than inputs, unless
+        the user has set ``--quiet-time``.
+        """
         has_partial_commit = any(backlog.has_partial_commit for backlog in status.backlog.values())
         has_full_output = status.output_count >= status.input_count
         return not has_partial_commit or has_full_output or self._settings.quiet_time is not None
@@ -280,11 +323,12 @@ class Pace:
             return self._choose_first_quiet_s(status)
         seconds = self._get_usual_quiet_s(has_offsets=has_offsets)
         if self._has_usual_output(status):
-            # A further run waits even with a complete output, since a late retry can repeat or overwrite a record.
+            # A rerun waits even with a complete output, since a late retry can repeat or overwrite a record.
             return seconds + RETRY_WAIT_S if status.is_rerun else seconds
         if status.may_back_off:
             return seconds + self._settings.timeout
-        # Output is missing, which a timer may still deliver. Without offsets, nothing else would show that.
+        # Output is missing, and a timer may still deliver it. A service without committed offsets gets longer, since
+        # nothing else would show that it has work left.
         if not has_offsets and not status.has_fatal_error:
             return seconds + 2 * RETRY_WAIT_S
         return seconds + RETRY_WAIT_S

@@ -1,4 +1,4 @@
-"""Counts the inputs whose results a written topic has, which tells a slow output from a heartbeat."""
+"""Counts how many inputs have a result in each written topic, to distinguish slow output from a heartbeat."""
 
 from __future__ import annotations
 
@@ -21,28 +21,32 @@ class _TopicTrace:
     index: InputIndex
     input_count: int
     sample_size: int
-    """The number of records from which its link was found."""
+    """The number of the topic's records that were used to find its link, the position of the input's id in a record."""
     positions: set[Position] = field(default_factory=set)
     origins: set[Input] = field(default_factory=set)
 
 
 class Throughput:
-    """The inputs in each topic that a process writes. They are finite, so a match by chance only delays the stop."""
+    """Tracks which inputs have a result in each topic that a process writes.
+
+    Each newly matched input counts as progress. The number of inputs is finite, so a match by chance can only delay the
+    stop of the service, and never prevent it.
+    """
 
     def __init__(self, run: RunContext, backlog: BacklogReader) -> None:
         self._run = run
         self._backlog = backlog
         self._traces: dict[str, _TopicTrace] = {}
         self.input_counts: Counter[str] = Counter()
-        """By topic, the most inputs that it has been seen to carry."""
+        """For each topic, the highest number of inputs whose results have been found in the topic."""
 
     @property
     def has_lagging_topic(self) -> bool:
-        """Whether a topic carries inputs, but not all of them."""
+        """Whether some topic has the results of some inputs, but not of all."""
         return any(0 < len(trace.origins) < trace.input_count for trace in self._traces.values())
 
     def update(self, topics: Collection[str]) -> None:
-        """Trace the new records of these topics."""
+        """Match the new records of these topics to the inputs that they came from."""
         for topic in topics:
             entries = self._read(topic, self._traces[topic].positions if topic in self._traces else ())
             if entries:
@@ -50,7 +54,8 @@ class Throughput:
 
     def _add(self, topic: str, entries: list[Entry]) -> None:
         trace = self._traces.get(topic)
-        # The search for a link reads all input while the proxies wait, so it is repeated only for twice the records.
+        # The search for a link reads all input, and blocks the proxies meanwhile. So the search is repeated only when
+        # the number of records has doubled.
         if trace is None or len(trace.positions) + len(entries) >= 2 * trace.sample_size:
             inputs = [Input(name, entry) for name in sorted(self._run.input_topics) for entry in self._read(name)]
             inputs += self._run.caller.list_accepted()

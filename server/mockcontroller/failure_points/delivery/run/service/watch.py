@@ -23,18 +23,22 @@ if TYPE_CHECKING:
 _POLL_S = 0.05
 _STATUS_INTERVAL_S = 0.25
 _MIN_INTERVAL_S = 0.001
-"""Rounding can leave a remainder that is too small to advance a virtual clock."""
+"""The shortest sleep between checks. Rounding could otherwise leave one too short to advance a virtual clock."""
 _STARTING_INTERVAL_S = 2.0
-"""A check sends several requests to the brokers, which takes processor time from a service that is starting."""
+"""The interval between checks while a service is starting.
+
+Each check sends several requests to the brokers, which takes processor time away from the service.
+"""
 _LINES_INTERVAL_S = 1.0
 _TRACING_DELAY_S = 2.0
-"""Tracing takes time, so it begins only this long after the last advance in the input."""
+"""How long after the service's last advance in its input the watch begins to match outputs to inputs, which is slow."""
 _ENDLESS_S = 20.0
 """A topic is endless if it is still written this long after all other activity has ended."""
 _ENDLESS_WRITES = 4
 """In how many different seconds an endless topic must have been written."""
 
-# The sources of the clock are the written topics and these. No topic has a space in its name.
+# The sources of the `ActivityClock` are the names of the written topics, and the keys below. Each key contains a space,
+# so it cannot collide with a topic name.
 _CONNECTION = "first request"
 _READS = "reads and commits"
 _LINES = "compared lines"
@@ -48,7 +52,10 @@ _RESULTS = "inputs with a result"
 
 
 class ServiceWatch:
-    """Measures the `Status` of a process for its `Pace`. Raises as ``DirectClient`` does."""
+    """Measures the `Status` of one process of a service repeatedly, and stops the process when `Pace` says so.
+
+    The methods raise the errors of ``DirectClient``.
+    """
 
     def __init__(self, run: RunContext, process: ClientProcess) -> None:
         self._run = run
@@ -68,7 +75,7 @@ class ServiceWatch:
         self._stop: ServiceStop | None = None
 
     async def stop_when_done(self) -> None:
-        """Return once the process has got SIGTERM."""
+        """Watch the process until it is terminating. Send SIGTERM to the process once it is done or has stalled."""
         async with trio.open_nursery() as nursery:
             nursery.start_soon(self._keep_time)
             while not self._process.is_terminating:
@@ -78,7 +85,7 @@ class ServiceWatch:
             nursery.cancel_scope.cancel()
 
     def finish(self) -> ServiceStop | None:
-        """Return how the process was stopped, if this watch has stopped it. Call this at its exit."""
+        """Return how this watch stopped the process, or ``None`` if it did not. Invoke this when the process exits."""
         if self._stop is None:
             return None
         stop_time, _ = self._history[-1]
@@ -86,11 +93,14 @@ class ServiceWatch:
 
     @property
     def _read_topics(self) -> set[str]:
-        """The input, and the topics between the stages. A stage of the first run may not have started yet."""
+        """The topics that the service must read: the input topics, and the topics between its stages.
+
+        The topics known from the first run are included, because the stage that reads one may not have started yet.
+        """
         known_topics = map(self._run.workspace.expand, self._pace.group_counts)
         positions = self._run.traffic.positions
-        # Quix Streams restores its changelog with the consumer of its group, and commits nothing there.
-        # Unlike a retry topic, a changelog is written without faults too.
+        # Changelogs are left out. Quix Streams restores its changelog with the consumer of its group, and commits
+        # nothing there. A changelog differs from a retry topic in that the baseline writes to it too.
         changelogs = set(map(self._run.workspace.expand, self._pace.written_topics))
         changelogs -= {*positions.committing_groups, *positions.shared_topics}
         return {*self._run.input_topics, *(positions.consumed_topics - changelogs), *known_topics}
@@ -104,7 +114,11 @@ class ServiceWatch:
         return {_CONNECTION, _READS, _LINES, _HTTP, _CALLS, _FAULT, _PARTS, *self._written_topics}
 
     def _is_check_due(self) -> bool:
-        """Check rarely while the service has input but has sent no Fetch, since that could only find a stall."""
+        """Whether to check the status of the service now.
+
+        Checks are rare while the service has unread input but has sent no Fetch, since a check could then find nothing
+        but a stall.
+        """
         # The pace learns its times from the checks of the runs without faults.
         if self._is_baseline or self._activity.poll_count or not self._history:
             return True
@@ -113,7 +127,7 @@ class ServiceWatch:
         return not has_unfetched or trio.current_time() - check_time >= _STARTING_INTERVAL_S
 
     def _choose_interval_s(self) -> float:
-        """Return the time until the next check, so that one falls on the end of the quiet time."""
+        """Return the seconds until the next check, shortened so that one check falls on the end of the quiet time."""
         if not self._history:
             return _STATUS_INTERVAL_S
         _, status = self._history[-1]
@@ -238,7 +252,10 @@ class ServiceWatch:
         )
 
     def _count_inputs(self, backlog: Mapping[str, TopicBacklog]) -> int:
-        """Count the records whose output is due. The output so far includes that of any deleted ones."""
+        """Return the number of input records that should have an output.
+
+        Records that a situation has deleted are counted too, because the output so far includes their results.
+        """
         stored_count = sum(backlog[topic].record_count for topic in self._run.input_topics & backlog.keys())
         return stored_count + sum(map(len, self._run.feed.deleted.values()))
 
@@ -252,12 +269,16 @@ class ServiceWatch:
             self._clock.update({_LINES: count_texts(lines)}, self._lines_time)
 
     def _find_endless_topics(self) -> None:
-        """Stop waiting for topics that are written long after all else, provided that there is other output."""
+        """Find topics that the service writes endlessly, such as heartbeats, and stop waiting for them to go quiet.
+
+        A topic is endless if it is still written repeatedly long after all other activity has ended, provided that the
+        service has some other output.
+        """
         horizon = trio.current_time() - min(_ENDLESS_S, self._run.application.settings.timeout / 2)
         recent = {source for source in self._sources if self._clock.get_last_change([source]) > horizon}
         candidates = self._written_topics - self._run.output_topics - self._read_topics
         has_other_output = self._line_count > 0 or bool(self._run.http_records or self._written_topics - recent)
-        # A single late write is rather the flush at a commit.
+        # A single late write is more likely the flush at a commit than a heartbeat.
         is_repeated = all(self._clock.count_busy_seconds(topic) >= _ENDLESS_WRITES for topic in recent)
         # A slow service commits after its last write, which shows that those writes were not endless.
         # A topic that gets the results of further inputs is no heartbeat either, however slow it is.
@@ -267,7 +288,7 @@ class ServiceWatch:
             self._endless_topics |= recent
 
     def _conclude(self, reason: StopReason, status: Status) -> ServiceStop:
-        """Describe the stop, and let the pace learn from a run without faults."""
+        """Return the description of the stop. In a baseline run, also pass what was observed to `Pace`."""
         pace = self._pace
         if reason is StopReason.STALLED:
             is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
@@ -293,7 +314,7 @@ class ServiceWatch:
         )
 
     def _teach_times(self, last_status: Status) -> float:
-        """Let the pace learn the idle times of a run without faults, and return how long it has waited to commit."""
+        """Pass the idle times of a baseline run to `Pace`, and return for how long the service idled before commits."""
         pace = self._pace
         gaps = self._clock.list_gaps(self._sources)
         pauses = [0.0]
