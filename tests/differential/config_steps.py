@@ -227,7 +227,7 @@ def draw_alter_configs(rng: random.Random, _version: int) -> Message:
 def _has_prefixed_broker_id(resources) -> bool:
     """Once it has stored a config for such an id, a real controller resigns when it enables eligible leader replicas.
 
-    That is the case signed-broker-id of docs/dev/upstream-defects.md.
+    That is the case signed-broker-id of docs/dev/unreported-defects.md.
     """
     names = [resource.resource_name for resource in resources if resource.resource_type == BROKER]
     return any(re.fullmatch(r"[+0]\d+", name) for name in names)

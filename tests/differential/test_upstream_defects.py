@@ -1,4 +1,4 @@
-"""The reproductions of docs/dev/upstream-defects.md for Kafka and kio print what that page shows."""
+"""The reproductions of defects in Kafka and kio print what the pages on those defects show."""
 
 import re
 import subprocess
@@ -13,10 +13,11 @@ from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 PAGE = (ROOT / "docs/dev/upstream-defects.md").read_text("utf-8")
+UNREPORTED_PAGE = (ROOT / "docs/dev/unreported-defects.md").read_text("utf-8")
 PROGRAM = DRIVERS_DIRECTORY / "KafkaDefects.java"
 DOCUMENTED_RELEASE = "4.4.0"
 # A row has its case in the first cell, and the output in the third.
-OUTPUTS = dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| `([^`]+)` \|", PAGE, re.MULTILINE))
+OUTPUTS = dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| `([^`]+)` \|", PAGE + UNREPORTED_PAGE, re.MULTILINE))
 SHORT_FORM_CASES = ["port-zero"]
 """Each case starts its own nodes, so only the long form runs them all."""
 
