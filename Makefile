@@ -217,10 +217,11 @@ dist: setup ## build the sdist and wheels into dist/ (KAFKAPROTO_PURE=1 only the
 	PYTHONPATH=$(ZIG) $(BIN)/python -m scripts.native.wheels dist
 	PYTHONPATH=$(PUBLISH) $(BIN)/python -m twine check --strict dist/*
 
-workflows: setup ## check the workflows and the action for CI, which needs Go
+workflows: setup ## check the workflows, also that of the guide to every-fault, and the action for CI, which needs Go
 	@$(call install_once,$(PUBLISH),$(PUBLISHING))
 	@[ -x $(PUBLISH)/bin/actionlint ] || GOBIN="$(CURDIR)/$(PUBLISH)/bin" go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.12
 	$(PUBLISH)/bin/actionlint
+	sed -n '/^```yaml/,/^```$$/{/^```/!p;}' docs/guides/testing/delivery.md | $(PUBLISH)/bin/actionlint -
 	$(PUBLISH)/bin/zizmor --offline --quiet --pedantic .github action.yml
 	PYTHONPATH=$(PUBLISH) $(BIN)/python -m check_jsonschema --builtin-schema vendor.github-workflows .github/workflows/*.yml
 	PYTHONPATH=$(PUBLISH) $(BIN)/python -m check_jsonschema --builtin-schema vendor.github-actions action.yml

@@ -44,14 +44,20 @@ def read_with_free_port(*names):
 def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path, monkeypatch):
     install_python_packages(tmp_path / "packages", ["fastavro==1.16.0"])
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "packages"), prepend=os.pathsep)
-    page, readme = read_with_free_port("docs/guides/testing/delivery.md", "README.md")
+    guides = ("docs/guides/testing/delivery.md", "docs/guides/testing/input-and-frameworks.md")
+    page, further_guide, *summaries = read_with_free_port(*guides, "README.md", "docs/start/every-fault.md")
     before, first_line, second_line, after = re.split(r"```text\n(.*\n)(.*\n)```", page)
     service = tmp_path / "billing.py"
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(before)
-        session.check(*parse_steps(find_files(readme)["verdict.txt"]))
+        for summary in summaries:
+            session.check(*parse_steps(find_files(summary)["verdict.txt"]))
         service.write_text(service.read_text().replace(second_line + first_line, first_line + second_line))
         Reader(tmp_path, session).read(after)
+        workflow = find_files(page)[".github/workflows/delivery.yml"]
+        (workflow_command,) = re.findall(r"^ +every-fault --.*\\\n.*\n", workflow, re.MULTILINE)
+        Reader(tmp_path, session).read(f"```sh\n{workflow_command}```")
+        Reader(tmp_path, session).read(further_guide)
     assert 'failures="0"' in (tmp_path / "reports/delivery.xml").read_text("utf-8")
     assert "passes 20 of 20 cases" in (tmp_path / "reports/delivery.html").read_text("utf-8")
 

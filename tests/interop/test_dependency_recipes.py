@@ -1,4 +1,4 @@
-"""The recipes of the delivery guide, with few cases. `make long NAME=dependencies-test` runs all, on more services."""
+"""The recipes of the guide to databases, with few cases. `make long NAME=dependencies-test` runs all cases."""
 
 import os
 import re
@@ -17,15 +17,14 @@ from tests.unit.docs.pages import find_files
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
-GUIDE_FILES = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))
+GUIDE_FILES = find_files((ROOT / "docs/guides/testing/databases.md").read_text("utf-8"))
 LISTED_OUTCOME = re.compile(r"^(\w+)(?: \(allowed\))?  +.+  \S+@", re.MULTILINE)
-READER_FILES = {
-    "orders.txt": "services/orders.jsonl",
+SWITCHABLE_PROGRAMS = {
     "sink.py": "services/postgres_billing.py",
     "notify.py": "services/http_billing.py",
     "shop.py": "services/flask_shop.py",
 }
-"""The files that the guide leaves to its reader."""
+"""The programs that stand in for those of the guide if a test passes arguments, such as one that selects a defect."""
 WITH_ROW_COUNT = ("psql -XAt", "psql -X")
 """The replacement after which the rows of a recipe have a header and a footer."""
 USUAL_TABLES = {"invoices": "order_id", "orders": "id", "outbox": "order_id"}
@@ -35,7 +34,9 @@ USUAL_TABLES = {"invoices": "order_id", "orders": "id", "outbox": "order_id"}
 @pytest.fixture(scope="module")
 def packages(tmp_path_factory):
     programs = [scenario.service.program for scenario in SCENARIOS]
-    names = {name for program in programs if program.source in READER_FILES.values() for name in program.packages}
+    names = {
+        name for program in programs if program.source in SWITCHABLE_PROGRAMS.values() for name in program.packages
+    }
     directory = tmp_path_factory.mktemp("recipes") / "packages"
     install_python_packages(directory, sorted(names))
     return directory
@@ -46,11 +47,12 @@ def run_recipe(tmp_path, packages):
     require_program("pg_virtualenv")
     require_program("curl")
     ports = {port: str(reserve_port()) for port in ("9092", "15432", "18080")}
-    files = GUIDE_FILES | {name: (DRIVERS_DIRECTORY / source).read_text() for name, source in READER_FILES.items()}
     environment = {**os.environ, "PATH": PATH, "PYTHONPATH": str(packages), "PGPORT": str(reserve_port())}
 
     def run(recipe, options, arguments="", replacement=("", "")):
         """Add options for every-fault and arguments for the service, and return the exit code and all output."""
+        sources = {"orders.txt": "services/orders.jsonl"} | (SWITCHABLE_PROGRAMS if arguments else {})
+        files = GUIDE_FILES | {name: (DRIVERS_DIRECTORY / source).read_text() for name, source in sources.items()}
         script = files[recipe].replace(*replacement).replace(" -- ", f" --real-brokers 1 {options} -- ")
         files[recipe] = script.replace(".py", f".py {arguments}")
         for name, text in files.items():
@@ -66,9 +68,9 @@ def run_recipe(tmp_path, packages):
 @pytest.mark.parametrize("recipe", ["database.sh", "outbox.sh"])
 def test_command_of_a_recipe_cannot_reach_the_usual_database(recipe):
     require_program("pg_virtualenv")
-    _, *body, _ = GUIDE_FILES[recipe].splitlines()
+    _, migration, *body, _ = GUIDE_FILES[recipe].splitlines()
     arguments = shlex.split(" ".join(line.removesuffix("\\") for line in body))
-    commands = [arguments[arguments.index(option) + 1] for option in ("--setup", "--output-command")]
+    commands = [migration, *(arguments[arguments.index(option) + 1] for option in ("--setup", "--output-command"))]
     # psql stands in for the service, since it reads the same variables.
     service_prefix = arguments[arguments.index("--") + 1 : arguments.index("python")]
     commands.append(shlex.join([*service_prefix, "psql", "-X", "-c", "DELETE FROM orders"]))
@@ -99,7 +101,7 @@ def test_command_of_a_recipe_cannot_reach_the_usual_database(recipe):
 def test_sink_that_exits_at_an_error_only_repeats_a_row(run_recipe):
     faults = "crash-in-call@Dependency#1,outage@Dependency#1,lost-response@Dependency#1"
 
-    exit_code, output = run_recipe("database.sh", f"--faults {faults} --fail-on all", "--dsn= --on-error exit")
+    exit_code, output = run_recipe("database.sh", f"--faults {faults} --fail-on all")
 
     assert exit_code == 0, output
     assert LISTED_OUTCOME.findall(output) == ["ok", "ok", "duplicated"]
@@ -112,7 +114,7 @@ def test_sink_that_logs_an_error_loses_records(run_recipe):
     assert "  20 lost: " in output
     report, _, _server_log = output.partition("*** ")
     assert "    --faults 'outage@Dependency#1'\n" in report
-    assert "DROP TABLE" not in report
+    assert "TRUNCATE" not in report
 
 
 def test_row_count_is_a_changed_line_and_no_loss(run_recipe):
@@ -133,7 +135,7 @@ def test_compare_id_ignores_the_row_count_and_no_loss(run_recipe, arguments, exp
     assert (exit_code, "lost input: " in output) == (expected_code, bool(expected_code)), output
 
 
-def test_api_client_that_retries_passes(run_recipe):
+def test_api_client_that_exits_at_an_error_passes(run_recipe):
     exit_code, output = run_recipe("api.sh", "--faults http-503@Http#1,lost-response@Http#1 --fail-on all")
 
     assert exit_code == 0, output
@@ -143,7 +145,7 @@ def test_api_client_that_retries_passes(run_recipe):
 def test_outbox_passes_although_calls_fail(run_recipe):
     options = "--faults crash=before@Produce#1,outage@Dependency#1 --fail-on all"
 
-    exit_code, output = run_recipe("outbox.sh", options, "outbox --dsn=")
+    exit_code, output = run_recipe("outbox.sh", options)
 
     assert exit_code == 0, output
     assert "2 cases with 40 output records" in output
@@ -155,8 +157,8 @@ def test_outbox_passes_although_calls_fail(run_recipe):
         ("database.sh", "--dsn=", ("PGPORT=15432", ""), "the application sends nothing there"),
         ("database.sh", "--dsn=", ("-XAt", "-XAt -p 15432"), "--output-command: connects to"),
         ("database.sh", "--dsn=", ("$PGPORT", "18080"), "check that its server is running"),
-        ("outbox.sh", "outbox --dsn=", ("sh call.sh", "false"), "--input-command exits with 1"),
-        ("outbox.sh", "outbox --dsn=", ("sh call.sh", "true"), "--input-command prints nothing"),
+        ("outbox.sh", "", ("sh call.sh", "false"), "--input-command exits with 1"),
+        ("outbox.sh", "", ("sh call.sh", "true"), "--input-command prints nothing"),
     ],
     ids=["bypass", "output-command", "no-target", "failed-caller", "silent-caller"],
 )

@@ -28,6 +28,7 @@ TESTED_ELSEWHERE = {
     "docs/guides/testing/real-brokers.md": "interop/test_other_languages.py",
     "docs/guides/testing/broker-faults.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/delivery.md": "interop/test_delivery.py",
+    "docs/guides/testing/input-and-frameworks.md": "interop/test_delivery.py",
     "docs/guides/testing/java.md": "interop/test_other_languages.py",
     "docs/guides/testing/go.md": "interop/test_other_languages.py",
     "docs/guides/testing/nodejs.md": "interop/test_other_languages.py",
