@@ -80,7 +80,6 @@ def _render_levels() -> str:
 
 
 def _render_record_rules() -> str:
-    _, _, introduction = (inspect.getdoc(record_rules) or "").partition("\n\n")
     rows = [
         (
             f"`{rule.name}`",
@@ -90,8 +89,7 @@ def _render_record_rules() -> str:
         )
         for rule in record_rules.RULES
     ]
-    table = render_table(("Rule", "When it applies", "Fate of the input", "Risk"), rows)
-    return f"{introduction.replace('``', '`')}\n\n{table}"
+    return render_table(("Rule", "When it applies", "Fate of the input", "Risk"), rows)
 
 
 def _render_scenarios() -> str:

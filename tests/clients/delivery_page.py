@@ -1,12 +1,11 @@
-"""Writes the tables of ``docs/reference/delivery.md`` from the reports of ``every-fault --real-brokers``."""
+"""Writes the table of ``docs/reference/delivery.md`` from the reports of ``every-fault --real-brokers``."""
 
 from __future__ import annotations
 
 import os
 import re
 import statistics
-from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -22,19 +21,17 @@ TIMEOUT_S = 20
 """Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""
 
 _METHOD = f"""\
-`make long NAME=delivery-test` runs the applications of `tests/clients/applications.py` on two brokers with
-`--timeout {TIMEOUT_S}`, and then their wrong cases {REPEATS} more times.
-The producers and the transactional relays run with `--exactly-once`.
-The times are from {os.cpu_count()} cores: the median run of a case, and the full run with the brokers' start.
+`make long NAME=delivery-test` runs the applications of `tests/clients/applications.py` on two brokers, with
+`--timeout {TIMEOUT_S}`. The producers and the transactional relays run with `--exactly-once`.
+"Per case" is the median time of a case on {os.cpu_count()} cores, and "In full" is the time of the whole trial.
+"Found by" lists the faults of the wrong cases.
 
-The transactional relay on confluent-kafka runs on one broker, where it hits
-[a defect of librdkafka 2.16](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216).
-`metadata.recovery.strategy=none` avoids that.
-In some runs, the Java relay is `hung` at `rejected-write` or `rejected-batch`, by
+Two transactional relays hang because of defects in their clients. The relay on confluent-kafka runs on one broker,
+and hits [a defect of librdkafka 2.16](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216).
+The setting `metadata.recovery.strategy=none` avoids that defect. The Java relay hangs only in some runs, because of
 [a defect of its producer](../dev/upstream-defects.md#aborted-offsets-in-the-java-producer).
 """
-_SUMMARY_TITLES = ("Client", "Application", "Settings", "Verdict", "Wrong cases", "Per case", "In full")
-_FAILURE_TITLES = ("Client", "Application", "Outcome", "Cases, with the wrong runs of the repetition")
+_TITLES = ("Client", "Application", "Settings", "Verdict", "Wrong cases", "Found by", "Per case", "In full")
 
 
 class Trial(NamedTuple):
@@ -54,13 +51,10 @@ def format_case(case: dict[str, Any]) -> str:
 
 
 def update_page(trials: Sequence[Trial]) -> None:
-    """Replace the page's tables."""
+    """Replace the page's table."""
     applications = {application.name: application for application in APPLICATIONS}
-    summary_rows = [_format_summary(applications[trial.name], trial) for trial in trials]
-    failure_rows = [row for trial in trials for row in _format_failures(applications[trial.name], trial)]
-    summary = render_table(_SUMMARY_TITLES, summary_rows)
-    failures = render_table(_FAILURE_TITLES, failure_rows)
-    replace_generated_text(PAGE_PATH, "delivery-test", f"{_METHOD}\n{summary}\n### What goes wrong\n\n{failures}")
+    rows = [_format_summary(applications[trial.name], trial) for trial in trials]
+    replace_generated_text(PAGE_PATH, "delivery-test", f"{_METHOD}\n{render_table(_TITLES, rows)}")
 
 
 def _name(application: Application) -> tuple[str, str]:
@@ -80,7 +74,8 @@ def _format_summary(application: Application, trial: Trial) -> Sequence[str]:
     median_s = statistics.median(case["delivery"]["seconds"] for case in trial.cases)
     counts = f"{len(wrong_cases)} of {len(trial.cases)}"
     times = (f"{median_s:.1f} s", f"{trial.seconds / 60:.1f} min")
-    return (*_name(application), application.settings_text, verdict, counts, *times)
+    faults = ", ".join(f"`{fault}`" for fault in sorted({case["fault"] for case in wrong_cases}))
+    return (*_name(application), application.settings_text, verdict, counts, faults, *times)
 
 
 def _list_warned_outcomes(trial: Trial) -> list[str]:
@@ -88,16 +83,3 @@ def _list_warned_outcomes(trial: Trial) -> list[str]:
     outcomes = {case["outcome"] for case in trial.cases if case["fault"] == RejectedWrite.name and case["right"]}
     # Duplicates are the usual result of the restart after the error.
     return sorted(outcomes - {"same", "not-met", "duplicated"})
-
-
-def _format_failures(application: Application, trial: Trial) -> Iterator[Sequence[str]]:
-    repetitions = {format_case(case): case for case in trial.repeated_cases}
-    cells_by_outcome = defaultdict(list)
-    for case in trial.cases:
-        if not case["right"]:
-            repetition = repetitions[format_case(case)]
-            cells_by_outcome[case["outcome"]].append(
-                f"`{format_case(case)}` {repetition['wrong']}/{repetition['tries']}"
-            )
-    for outcome, cells in cells_by_outcome.items():
-        yield (*_name(application), outcome, ", ".join(cells))

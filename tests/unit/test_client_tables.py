@@ -35,4 +35,4 @@ def test_run_of_one_service_replaces_only_its_own_cells(tmp_path, monkeypatch):
 
     lines = services_page.PAGE_PATH.read_text("utf-8").splitlines()
     (changed_row,) = [line for line in lines if line.startswith("|") and line not in before]
-    assert changed_row.endswith("| defaults | no verdict |  |  | right |  |  |")
+    assert changed_row.endswith("| defaults | no verdict |  |  | right |  |")

@@ -35,11 +35,15 @@ _TEXT = """\
 - **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.{race_caveat}
 - **Correct configurations that are accused: {accusation_score}.**
 
-The first two figures are those of the default cases of [`every-fault`](services.md), with two instances. The samples are small, and not random.
+A bug counts as *found* if the default cases of [`every-fault`](services.md), with `--instances 2`, report the bug. A configuration is *accused* if the program is correct, and `every-fault` does not pass it.
+The samples are small, and not random.
+
+Each bug has a small service that turns orders into invoices, in a faulty variant and a repaired variant.
+In the tables, "On plain Kafka" says how many orders the faulty variant delivers when a script triggers the bug without `every-fault`. "Result" is the verdict of `every-fault` on the faulty variant.
 
 ## Unseen bugs
 
-Models searched public issue trackers for symptoms such as "messages lost" and "consumer stuck", without knowing the cases.
+Language models searched public issue trackers for symptoms such as "messages lost" and "consumer stuck", without knowing the cases.
 They kept the first bugs that they could reproduce. The list was fixed before `every-fault` ran on any of them.
 
 {unseen_bugs}
@@ -57,8 +61,8 @@ The table counts [the Java relay](../dev/upstream-defects.md#aborted-offsets-in-
 {accusations}
 ## Method
 
-Models read the reports, wrote the services and labelled the causes. A bug with a version is in that unmodified released package.
-For the other bugs, our program imitates the reported mistake. No program contains its trigger.
+Language models read the reports, wrote the services and labelled the causes. A bug with a version is in that unmodified released package.
+For the other bugs, our program imitates the reported mistake. The programs do not provoke their own bugs. Only a case, or the script on plain Kafka, can do that.
 
 A bug is listed only if it reproduces, and has a repair. For that, a script applies the trigger to each variant on one or two plain Kafka {release} nodes,
 and waits until no invoice has come for {stall_seconds} seconds. The faulty variant must lack invoices in one of {attempts} attempts, and the repaired variant must deliver all.

@@ -20,14 +20,13 @@ from tests.clients.tables import replace_generated_text
 PAGE_PATH = Path(__file__).parents[3] / "docs/reference/services.md"
 
 _METHOD = f"""\
-`make long NAME=services-test` runs the default cases on `tests/clients/services/catalog.py`,
-with {BROKER_COUNT} brokers.
-A case is listed if it was wrong in any run. The risks omit `default-input`.
-"Two instances" is a separate run of `handover` and `takeover`, for each correct service that can share its partitions.
-The time is that of the shortest full run on {os.cpu_count()} cores, with the brokers' start.
-A lossy service takes longer, since each wrong case runs three times.
+`make long NAME=services-test` runs the default cases on the services of `tests/clients/services/catalog.py`,
+with {BROKER_COUNT} brokers. The column "Risks" omits `default-input`, which only says that the trial had no `--input`.
+"Two instances" is a separate trial of `handover` and `takeover`, for each correct service that shares its partitions.
+"In full" is the time of the whole trial on {os.cpu_count()} cores. A service that loses records takes longer, since
+each wrong case runs three times.
 """
-_TITLES = ("Framework", "Settings", "Verdict", "Wrong cases", "Risks", "Two instances", "Runs", "In full")
+_TITLES = ("Framework", "Settings", "Verdict", "Wrong cases", "Risks", "Two instances", "In full")
 _MAX_LISTED_CASES = 3
 _NOT_RUN = "not run"
 
@@ -60,7 +59,7 @@ def _read_rows() -> dict[tuple[str, str], dict[str, str]]:
 
 def _format_runs(service: Service, runs: Sequence[Run]) -> dict[str, str]:
     if not all(run.has_verdict for run in runs):
-        return {"Verdict": "no verdict", "Wrong cases": "", "Risks": "", "Runs": "", "In full": ""}
+        return {"Verdict": "no verdict", "Wrong cases": "", "Risks": "", "In full": ""}
     wrong_cases = [case for run in runs for case in run.wrong_cases]
     risk_codes = sorted({f"`{code}`" for run in runs for code in run.risk_codes})
     guarantee = "exactly once" if service.exactly_once else "at least once"
@@ -68,7 +67,6 @@ def _format_runs(service: Service, runs: Sequence[Run]) -> dict[str, str]:
         "Verdict": _format_outcomes(wrong_cases) or guarantee,
         "Wrong cases": _format_case_names(service, wrong_cases) or f"none of {len(runs[0].cases)}",
         "Risks": ", ".join(risk_codes),
-        "Runs": str(len(runs)),
         "In full": "" if wrong_cases else f"{min(run.seconds for run in runs) / 60:.1f} min",
     }
 

@@ -1,9 +1,10 @@
 """The table of every rule by which a missing record does not make a case wrong.
 
-A record is *missing* if an output has it in the two runs without faults, and lacks it in the judged run. The input of a
-missing record is *known* if the output has a certain link: its records repeat an id of their inputs, such as an order
-number. Such a record is missing if its id does not arrive in each usual way, however the ids are grouped. In any other
-output, a record is missing if its text does not arrive.
+A record is *missing* if an output has the record in the two runs without faults, and lacks it in the judged run.
+
+An output has a *certain link* if its records repeat an id of their inputs, such as an order number. The input of a
+missing record is then *known*, and the record is missing if its id does not arrive, however the ids are batched. In any
+other output, a record is missing if its text does not arrive.
 
 The rules are tried from the top. The first rule that covers a missing record gives the input of that record its fate.
 If no rule covers a missing record, the record is lost and the case is wrong. A record that a broker has acknowledged
@@ -17,7 +18,7 @@ whole value of an input or of a missing record. A *bad record* is a tombstone or
 
 Some rules also cover records whose inputs are not known, by their number. Each input that has a dead letter, has
 expired, or rightly stays uncommitted accounts for one *share*: as many records as an average input has in that output,
-rounded up. If the sum of these shares is less than the number of such missing records, none of them is covered so.
+rounded up. If more such records are missing than the shares add up to, the shares cover none of the records.
 """
 
 from __future__ import annotations
@@ -49,12 +50,12 @@ class Rule:
 
     name: str
     fate: Fate | None
-    """The fate of the record's input. Without one, the input keeps the fate that its other records give it."""
+    """The fate of the record's input. With None, the input keeps the fate that its other records give it."""
     risk: RiskCode | None
     condition: str
-    """When the rule applies and why it is right, for the reference."""
+    """The Markdown that explains the rule in the reference. The docstring of each rule has any further conditions."""
     select: Callable[[Records, Evidence], Records]
-    """Returns the records that the rule covers. It gets those of one output that no earlier rule covers."""
+    """Gets the missing records of one output that no earlier rule covers, and returns those that this rule covers."""
 
 
 def apply_rules(missing: Iterable[MissingRecord], evidence: Evidence) -> list[MissingRecord]:
@@ -77,7 +78,10 @@ def _select_by_input(records: Records, inputs: Collection[Input]) -> Records:
 
 
 def _select_share(records: Records, evidence: Evidence, is_owner: Callable[[Input], bool]) -> Records:
-    """Return all records without a known input, if they fit into the shares, and one share has such an owner."""
+    """Return the missing records whose inputs are not known, if the shares explain their number.
+
+    A share belongs to an input. ``is_owner`` must be true for at least one of the inputs with a share.
+    """
     untraced = [record for record in records if record.origin is None]
     return untraced if untraced and any(map(is_owner, evidence.list_likely_owners(untraced))) else []
 
@@ -142,15 +146,16 @@ UNJUDGED_INPUT = Rule(
     "unjudged-input",
     fate=None,
     risk=RiskCode.NO_OUTPUT,
-    condition="The topic is not among the judged outputs, and no write of the record has failed. But the topic lacks "
-    "the id of an input that has all its other records. Only the user knows whether each input must be there.",
+    condition="The id of an input is missing from a topic that is not judged, although no write has failed. Only you "
+    "know whether each input must reach that topic. If so, name the topic with `--output-topic`.",
     select=_select_unjudged_inputs,
 )
+"""This rule covers only an input that has all its other records."""
 UNJUDGED_TOPIC = Rule(
     "unjudged-topic",
     fate=None,
     risk=None,
-    condition="The topic is not among the judged outputs, and no write of the record has failed. Such a topic may "
+    condition="A record is missing from a topic that is not judged, although no write has failed. Such a topic may "
     "hold state or statistics, which a restart changes. A warning names the topic.",
     select=lambda records, _: [record for record in records if not record.is_required],
 )
@@ -158,145 +163,161 @@ CHANGED_OUTPUT = Rule(
     "changed-output",
     fate=Fate.NOT_TRACEABLE,
     risk=None,
-    condition="The output has no certain link, and has at least as many new records as missing ones. The input had "
-    "other offsets or additional records, which may rightly change texts. A loss cannot be told from a change then, "
-    "so the case does not count, and its outcome is `not-met`.",
+    condition="The case has changed the offsets of the input, or has added records, and the output has new texts in "
+    "place of the missing ones. Without a certain link, a loss cannot be told from such a change, so the "
+    "case is `not-met`.",
     select=lambda records, evidence: records if find_untraced_change(records[0].source, evidence) else [],
 )
+"""The output must have at least as many new records as missing ones."""
 DEAD_LETTER = Rule(
     "dead-letter",
     fate=Fate.DEAD_LETTER,
     risk=None,
-    condition="A dead letter has the value of the record, or that of its known input. The application does not read "
-    "the topic of that letter, so the letter stays there for an operator. Two equal records need two letters.",
+    condition="The application has written the missing record or its input to a dead letter topic. The application "
+    "does not read that topic, so the record stays there for an operator.",
     select=lambda records, evidence: _select_letters(records, evidence, LetterKind.FINAL),
 )
+"""Two equal records need two dead letters."""
 FAILED_CALL = Rule(
     "failed-call",
     fate=Fate.NOT_ACCEPTED,
     risk=None,
-    condition="The input is a call of `--input-command` that has failed, and that has none of its records. The caller "
-    "knows of the failure, and can repeat the call.",
+    condition="The input is a request of `--input-command` that has failed, and the application has stored nothing "
+    "for it. The caller knows of the failure, and can repeat the request.",
     select=lambda records, evidence: _select_by_input(records, evidence.failed_calls),
 )
 EXPIRED = Rule(
     "expired",
     fate=Fate.EXPIRED,
     risk=None,
-    condition="Retention has removed the known input before the application could finish it.",
+    condition="Retention has removed the input before the application could finish processing it.",
     select=lambda records, evidence: _select_by_input(records, evidence.expired_inputs),
 )
+"""The input of the record must be known."""
 STOP_AT_BAD_RECORD = Rule(
     "stop-at-bad-record",
     fate=Fate.NOT_COMMITTED,
     risk=RiskCode.BAD_RECORD,
-    condition="The service exits or stalls at a tombstone or an undecodable record, and has not committed the input. "
-    "This rule also covers shares. The outcome is `failed` or `hung`, but the case is not wrong.",
+    condition="The service has stopped at a tombstone or an undecodable record. It has not committed the missing "
+    "record's input, so that input is still waiting. The outcome is `failed` or `hung`, but the case is not "
+    "wrong.",
     select=lambda records, evidence: _select_behind_stop(records, evidence, RiskCode.BAD_RECORD),
 )
+"""This rule also covers shares."""
 STOP_AT_EXPIRED_OFFSET = Rule(
     "stop-at-expired-offset",
     fate=Fate.NOT_COMMITTED,
     risk=RiskCode.EXPIRED_OFFSET,
-    condition="The service exits with an error, or stalls and prints one, after retention has passed its offset. It "
-    "has not committed the input. This rule also covers shares. The outcome is `failed` or `hung`, but the case is not "
-    "wrong.",
+    condition="The service has stopped with an error, because retention has deleted the record at its committed "
+    "offset. It has not committed the missing record's input, so that input is still waiting. The outcome "
+    "is `failed` or `hung`, but the case is not wrong.",
     select=lambda records, evidence: _select_behind_stop(records, evidence, RiskCode.EXPIRED_OFFSET),
 )
+"""This rule also covers shares."""
 INCOMPLETE_BATCH = Rule(
     "incomplete-batch",
     fate=Fate.NOT_COMMITTED,
     risk=None,
-    condition="The known input is not committed, so a later process gets it again. The application also leaves an "
-    "incomplete batch without faults, and no more inputs wait than such a batch explains.",
+    condition="The application is waiting for more input to fill a batch, as it also does without faults. It has not "
+    "committed the input, so a later process gets that input again.",
     select=lambda records, evidence: _select_by_input(records, evidence.waiting_inputs),
 )
+"""The input of the record must be known, and no more inputs may wait than one incomplete batch explains."""
 SKIP_TO_LATEST = Rule(
     "skip-to-latest",
     fate=Fate.LOST,
     risk=RiskCode.LATEST,
-    condition="The service is set to start at the latest offset, had no valid offset, and has skipped the input. If "
-    "the input is not known, any skipped input suffices.",
+    condition="The service has skipped the input, because it had no valid committed offset and is configured to start "
+    "at the latest offset.",
     select=lambda records, evidence: evidence.skips.select(records),
 )
+"""If the input of the record is not known, any skipped input suffices."""
 PENDING_RETRY = Rule(
     "pending-retry",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCHECKED_DEAD_LETTER,
-    condition="A dead letter has the value of the record or of its known input, but the application reads that topic "
-    "and has not committed the letter. The run has ended before the retry, so nothing shows that the retry works.",
+    condition="The application has written the record or its input to a retry topic, which the application itself "
+    "reads. The run ended before the retry, so nothing shows that the retry works.",
     select=lambda records, evidence: _select_letters(records, evidence, LetterKind.PENDING),
 )
+"""The application must not have committed the dead letter in the retry topic."""
 UNCHECKED_DEAD_LETTER = Rule(
     "unchecked-dead-letter",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCHECKED_DEAD_LETTER,
-    condition="A dead letter has the value of the record or of its known input, but that match may be chance, or the "
-    "application has consumed the letter and may have dropped it. This rule also covers shares, if any input has a "
-    "dead letter.",
+    condition="A dead letter seems to hold the record or its input, but the match may be chance. Or the application "
+    "has read that dead letter again, and may then have dropped it.",
     select=_select_unchecked_letters,
 )
+"""This rule also covers shares, if any input has a dead letter."""
 UNPROCESSED_SHARE = Rule(
     "unprocessed-share",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.NO_OUTPUT,
-    condition="The inputs of the records are not known, and the records fit into the shares of the inputs that have "
-    "expired or that wait for a full batch. A lost record could hide among those.",
+    condition="`every-fault` cannot tell which inputs the missing records belong to. Some inputs have expired or are "
+    "waiting for a full batch, and they are enough to explain the number of missing records. A real loss "
+    "could hide among those records.",
     select=lambda records, evidence: _select_share(records, evidence, lambda _: True),
 )
 OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="The id has arrived in a regrouped record, but that record may be something else. It has words that no "
-    "run without faults has, as an error message would, and the input had no bad record. Or the input needs several "
-    "records, and those came in a form that could hide a repetition.",
+    condition="The input's id has arrived in a differently batched record, but that record may not be the real "
+    "output. The record has new words, as an error message would. Or the input needs several records, and "
+    "one of them may have been repeated in place of another.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
+"""New words raise this doubt only if the input of the run had no bad record."""
 QUIET_AT_BAD_RECORD = Rule(
     "quiet-at-bad-record",
     fate=Fate.LOST,
     risk=RiskCode.BAD_RECORD,
-    condition="The service does not commit offsets as it goes, and is idle after a bad record. It has committed none "
-    "of the missing inputs, and the last input of a partition may be among them. Nothing then shows whether it is "
-    "stuck or has dropped them. The outcome is `hung`, but the case is not wrong.",
+    condition="The service is idle after a tombstone or an undecodable record, and does not commit offsets as it "
+    "works. So nothing shows whether the service is stuck, or has dropped the missing records. The outcome "
+    "is `hung`, but the case is not wrong.",
     select=lambda records, evidence: records if has_stopped_without_offsets(records, evidence.ledger) else [],
 )
+"""The service must have committed none of the missing inputs, and the last input of a partition may be among them."""
 WRONG_CONTROL = Rule(
     "wrong-control",
     fate=Fate.LOST,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="A case that writes its input in several parts is checked by a *control*, which gets the same parts and "
-    "nothing unusual. The control's output differs from the usual one too, so the fault is not to blame, and the "
-    "outcome is `not-met`. A service may drop late records on purpose. If the run has failed or hung, this rule "
-    "covers only committed inputs.",
+    condition="The output also differs in [a control run](situations.md#why-does-a-situation-not-count), which gets "
+    "the input in the same parts and no fault. So the fault is not the cause, and the case is `not-met`. "
+    "The service may drop late records on purpose.",
     select=_select_in_wrong_control,
 )
+"""If the run has failed or hung, this rule covers only committed inputs."""
 UNFINISHED = Rule(
     "unfinished",
     fate=Fate.LOST,
     risk=None,
-    condition="The last process has failed or hung, so a later one might still deliver the record. The report calls "
-    "the record missing. The outcome `failed` or `hung` is wrong by itself, unless one of the stops above or an "
-    "endless fault explains it. After a stop at a bad record, a committed input is covered only if it may still wait "
-    "inside the service, as in a join or between two stages.",
+    condition="The application has failed or hung, so a later process might still deliver the record. The report "
+    "therefore calls the record missing, and not lost. The case is usually still wrong, because of its "
+    "outcome `failed` or `hung`.",
     select=_select_unfinished,
 )
+"""The case is not wrong if a stop at a bad record or an expired offset, or an endless fault, explains the outcome.
+
+After a stop at a bad record, a committed input is covered only if the input may still wait inside the service, as in a
+join or between two stages.
+"""
 TOLD_CALLER = Rule(
     "told-caller",
     fate=Fate.LOST,
     risk=RiskCode.FAILED_WRITE,
-    condition="A case that `--faults` does not name has rejected a write of an application that has no input. The "
-    "application may have told its caller, which can send the record again: a command has failed or printed something "
-    "unusual, or a service does not get its work from `--setup`.",
+    condition="A write of an application without input was rejected, and the application [may have told its "
+    "caller](delivery.md#is-a-failed-write-of-a-producer-a-loss). The caller can then send the record "
+    "again.",
     select=_select_told_to_caller,
 )
 BEST_EFFORT_TOPIC = Rule(
     "best-effort-topic",
     fate=Fate.LOST,
     risk=RiskCode.FAILED_WRITE,
-    condition="The case has rejected a write to a topic that `--output-topic` leaves out, and that has no certain "
-    "link. Such a topic often has metrics.",
+    condition="The case has rejected a write to a topic that `--output-topic` leaves out, and whose records have no "
+    "ids of the inputs. Such a topic often holds metrics.",
     select=_select_best_effort,
 )
 
