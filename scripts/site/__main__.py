@@ -9,17 +9,16 @@ import re
 import shutil
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from kafkaproto import SchemaSet
 from scripts.site.api_reference import render_reference
+from scripts.site.contents import OMITTED_PAGE, SIDEBAR, SUBPAGES
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "build/pages"
 SITE = ROOT / "build/site"
-_SUBPAGES = {"reference/commands/README.md": "*", "CONTRIBUTING.md": "dev/*"}
-"""The pages that the sidebar lists below another page. Sphinx rejects a page that is neither here nor in the README."""
 
 
 def main() -> int:
@@ -38,15 +37,16 @@ def _collect_pages() -> None:
     # Sphinx would keep the HTML of a page that has been moved.
     shutil.rmtree(SITE, ignore_errors=True)
     shutil.copytree(ROOT / "docs", PAGES)
+    (PAGES / OMITTED_PAGE).unlink()
     (PAGES / "messages.md").write_text("\n".join(_render_messages()), "utf-8")
     (PAGES / "api.md").write_text("\n".join(render_reference()), "utf-8")
     for name in ("CONTRIBUTING.md", "CHANGELOG.md"):
         (PAGES / name).write_text(_read_root_page(name), "utf-8")
-    readme = _read_root_page("README.md")
-    (PAGES / "index.md").write_text(readme + "".join(_render_sidebar(readme)), "utf-8")
+    sidebar = "".join(_render_toctree(f":caption: {group}", pages) for group, pages in SIDEBAR.items())
+    (PAGES / "index.md").write_text(_read_root_page("README.md") + sidebar, "utf-8")
     for path in PAGES.rglob("*.md"):
         path.write_text(_add_captions(path.read_text("utf-8")), "utf-8")
-    for name, pattern in _SUBPAGES.items():
+    for name, pattern in SUBPAGES.items():
         with (PAGES / name).open("a", encoding="utf-8") as page:
             page.write(_render_toctree(":glob:", [pattern]))
 
@@ -61,17 +61,7 @@ def _add_captions(page: str) -> str:
     return re.sub(r"^```(\w+) (\S+)$", r"```{code-block} \1\n:caption: \2\n", page, flags=re.MULTILINE)
 
 
-def _render_sidebar(readme: str) -> Iterator[str]:
-    """Yield a table of contents for each row in the README's table of pages, so that both have the same order."""
-    _, _, table = readme.partition("\n## Documentation\n")
-    for part, links in re.findall(r"^\| (.+?) \| (\[.+) \|$", table, re.MULTILINE):
-        pages = re.findall(r"\]\((\S+?)\.md\)", links)
-        if part == "Reference":
-            pages += ["api", "messages"]
-        yield _render_toctree(f":caption: {part}", pages)
-
-
-def _render_toctree(option: str, pages: list[str]) -> str:
+def _render_toctree(option: str, pages: Sequence[str]) -> str:
     return "\n".join(["", "```{toctree}", ":hidden:", option, "", *pages, "```", ""])
 
 
