@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kafkaproto import SchemaSet
 from scripts.site.api_reference import render_reference
-from scripts.site.contents import OMITTED_PAGE, SIDEBAR, SUBPAGES
+from scripts.site.contents import OMITTED_PAGE, PROJECT_PAGES, SUBPAGES, TOOL_GROUPS
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "build/pages"
@@ -42,13 +42,20 @@ def _collect_pages() -> None:
     (PAGES / "api.md").write_text("\n".join(render_reference()), "utf-8")
     for name in ("CONTRIBUTING.md", "CHANGELOG.md"):
         (PAGES / name).write_text(_read_root_page(name), "utf-8")
-    sidebar = "".join(_render_toctree(f":caption: {group}", pages) for group, pages in SIDEBAR.items())
-    (PAGES / "index.md").write_text(_read_root_page("README.md") + sidebar, "utf-8")
+    (PAGES / "index.md").write_text(_read_root_page("README.md"), "utf-8")
     for path in PAGES.rglob("*.md"):
         path.write_text(_add_captions(path.read_text("utf-8")), "utf-8")
+    _add_sidebar()
+
+
+def _add_sidebar() -> None:
+    """List a tool's pages below its start page. The sidebar folds those pages, so that all tools fit on one screen."""
+    for group, (start_page, *pages) in TOOL_GROUPS.items():
+        _append_toctree("index.md", f":caption: {group}", [start_page])
+        _append_toctree(f"{start_page}.md", "", [f"/{page}" for page in pages])
+    _append_toctree("index.md", ":caption: Project", PROJECT_PAGES)
     for name, pattern in SUBPAGES.items():
-        with (PAGES / name).open("a", encoding="utf-8") as page:
-            page.write(_render_toctree(":glob:", [pattern]))
+        _append_toctree(name, ":glob:", [pattern])
 
 
 def _read_root_page(name: str) -> str:
@@ -61,8 +68,9 @@ def _add_captions(page: str) -> str:
     return re.sub(r"^```(\w+) (\S+)$", r"```{code-block} \1\n:caption: \2\n", page, flags=re.MULTILINE)
 
 
-def _render_toctree(option: str, pages: Sequence[str]) -> str:
-    return "\n".join(["", "```{toctree}", ":hidden:", option, "", *pages, "```", ""])
+def _append_toctree(name: str, option: str, pages: Sequence[str]) -> None:
+    with (PAGES / name).open("a", encoding="utf-8") as page:
+        page.write("\n".join(["", "```{toctree}", ":hidden:", option, "", *pages, "```", ""]))
 
 
 def _render_messages() -> Iterator[str]:

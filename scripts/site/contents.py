@@ -6,11 +6,16 @@ import tomllib
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-SIDEBAR: Mapping[str, Sequence[str]] = tomllib.loads(Path(__file__).with_name("sidebar.toml").read_text("utf-8"))
-"""The pages of each group of the sidebar."""
+_SIDEBAR = tomllib.loads(Path(__file__).with_name("sidebar.toml").read_text("utf-8"))
+
+TOOL_GROUPS: Mapping[str, Sequence[str]] = _SIDEBAR["tools"]
+"""The pages of each tool, beginning with its start page."""
+
+PROJECT_PAGES: Sequence[str] = _SIDEBAR["project"]["pages"]
+"""The pages that belong to no single tool."""
 
 SUBPAGES = {"reference/commands/README.md": "*", "CONTRIBUTING.md": "dev/*"}
-"""The pages that the sidebar lists below another page. Sphinx rejects a page that is neither here nor in `SIDEBAR`."""
+"""The pages that the sidebar lists below another page. Sphinx rejects a page that the sidebar lacks."""
 
 OMITTED_PAGE = "dev/unreported-defects.md"
 """The site must not publish this page, since Kafka has not had a report of its defects."""

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from scripts.site import conf
-from scripts.site.contents import OMITTED_PAGE, SIDEBAR
+from scripts.site.contents import OMITTED_PAGE, TOOL_GROUPS
 
 from .console import ROOT
 from .pages import read_manual
@@ -52,9 +52,9 @@ def test_site_has_the_title_of_the_readme():
     assert MANUAL["README.md"].startswith(f"# {conf.html_title}\n")
 
 
-@pytest.mark.parametrize("group", [group for group in SIDEBAR if group != "Project"])
+@pytest.mark.parametrize("group", TOOL_GROUPS)
 def test_start_page_links_to_each_page_of_its_tool(group):
-    start_page, *pages = SIDEBAR[group]
+    start_page, *pages = TOOL_GROUPS[group]
     linked_pages = re.findall(r"\]\(\.\./([\w/-]+)\.md", MANUAL[f"docs/{start_page}.md"])
 
     assert f"](docs/{start_page}.md)" in MANUAL["README.md"]

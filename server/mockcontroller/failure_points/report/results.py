@@ -256,7 +256,7 @@ class Report(NamedTuple):
 
     @property
     def failing_risks(self) -> list[Risk]:
-        """The risks that ``fail_on`` names. They fail the command and the pytest fixture, as a wrong case does."""
+        """The risks that ``fail_on`` names and ``accept_risk`` does not. These risks fail the trial."""
         return [risk for risk in self.risks if risk.fails]
 
     @property
