@@ -257,7 +257,7 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         "--compare-pattern",
         metavar="REGEX",
         help="compare only the first match in each value or line, or its groups; with --compare key, in each key; "
-        "a line without a match is ignored, and such a record is compared whole; default: none",
+        "a printed line without a match is ignored; a Kafka record without a match is compared whole; default: none",
     )
 
 
@@ -282,7 +282,7 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--faults",
         metavar="FAULT,...",
-        help="faults to inject, with the parameters of --fault; FAULT@REQUEST limits one to a request, "
+        help="faults to inject, each written as for mock-controller --fault; FAULT@REQUEST limits one to a request, "
         "as in elect@UnregisterController#1, and + combines two; broker-errors stands for errors such as "
         f"NOT_COORDINATOR; with --real-brokers there are also {format_names_for_help(needs_service=False)}, "
         f"and with --service {format_names_for_help(needs_service=True)}; "
@@ -295,10 +295,10 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--setup",
         metavar="COMMAND",
-        help="run this command once, without faults, and start every run with its changes; it takes "
-        "the same placeholders, and is split into arguments as by a shell; with fixed names, {work_dir}, "
-        "--dependency, --output-command or a TARGET of --output-http, or if it names a topic or the group of a run, "
-        "it runs before each; default: none",
+        help="prepare the runs with this command, which gets no faults; it takes the same placeholders, and is split "
+        "into arguments as by a shell; it runs before each run if it has a placeholder for a topic or group, or with "
+        "fixed names, {work_dir}, --dependency, --output-command or a TARGET of --output-http; otherwise it runs only "
+        "once, and every run starts with its changes; default: none",
     )
     group.add_argument(
         "--pairs",

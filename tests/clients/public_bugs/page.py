@@ -21,7 +21,7 @@ from tests.releases import NEWEST
 PAGE_PATH = Path(__file__).parents[3] / "docs/reference/public-bugs.md"
 
 _BUG_TITLES = ("Report", "Bug in", "Trigger and cause", "On plain Kafka", "Result", "Repair", "Repaired variant")
-_ACCUSATION_TITLES = ("Configurations", "Long form", "Correct", "Accused")
+_ACCUSATION_TITLES = ("Configurations", "`NAME` for `make long`", "Correct", "Accused")
 _ACCUSATION_ROW = re.compile(r"^\|.*\| `([a-z-]+-test)` \| (\d+) \| (.*) \|$", re.MULTILINE)
 _CONFIGURATIONS = {
     "delivery-test": "[Producers and relays](delivery.md#results-of-common-clients)",
@@ -71,7 +71,7 @@ Each variant then has one trial, with 20 orders and `{options}`.
 A bug is found if the faulty variant has a wrong case that the bug causes, and the repaired variant has none. A risk alone does not count.
 
 `make long NAME=public-bugs-test` repeats both steps for `tests/clients/public_bugs/catalog.py`.
-It also counts the accusations in the runs that the other long forms have stored.
+It also counts the accusations in the runs that the other long tests have stored.
 The further trials that a note mentions were separate runs, which the command does not repeat.
 """  # noqa: E501
 

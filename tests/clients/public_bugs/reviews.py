@@ -35,8 +35,8 @@ REVIEWS: Mapping[str, Review] = {
     "kafka-monitor-303": Review(["crash=before@Produce#*"]),
     "telegraf-5651": Review(
         ["backlog@Input#*"],
-        note="As in the report, each record is dropped in favour of a derived one."
-        " So the faulty variant never commits.",
+        note="As in the report, the service replaces each input with a derived record, and drops the original."
+        " The faulty variant commits only delivered originals, so it never commits.",
     ),
     "change-propagation": Review(["slow-call@Http#*"]),
     "confluent-javascript-528": Review(
@@ -52,8 +52,8 @@ REVIEWS: Mapping[str, Review] = {
         " The bug matches the linked report only by its symptom and trigger.",
     ),
     "librdkafka-4425": Review(
-        note="No default case changes a leader twice. The search that led to this report had a suspected cause"
-        " besides the symptom."
+        note="No default case changes a leader twice. This bug was not found by its symptom alone: the search"
+        " terms also named a suspected cause."
     ),
     "alpakka-382": Review(
         note="The loss is a rare race. The reproduction has 12 rebalances under traffic, and a case only one or two."

@@ -29,9 +29,11 @@ _UP_TO_LAST_FIELD = re.compile(r".*[,{]", re.DOTALL)
 
 
 def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_without_faults: bool = False) -> bool:
-    """Return whether a run has unexpected records, and ``--compare id`` would be right to ignore all of them.
+    """Return whether the report may suggest ``--compare id`` for the unexpected records of a run.
 
-    ``is_without_faults`` is true if the run is the second run of the baseline.
+    The suggestion is safe if no record is lost, and the records differ only in text other than their ids, such as a
+    timestamp. ``is_without_faults`` is true for the second run of the baseline. No fault can have caused a loss in that
+    run, so a changed record there is not suspected of hiding a loss.
     """
     if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False

@@ -163,9 +163,9 @@ CHANGED_OUTPUT = Rule(
     "changed-output",
     fate=Fate.NOT_TRACEABLE,
     risk=None,
-    condition="The case has changed the offsets of the input, or has added records, and the output has new texts in "
-    "place of the missing ones. Without a certain link, a loss cannot be told from such a change, so the "
-    "case is `not-met`.",
+    condition="The case gives the input other offsets or additional records, as `gaps` and `bad-record` do, and the "
+    "text of the output has changed. That may be correct, for example if the output contains the offset. "
+    "The output has no ids by which a loss could be told from such a change, so the case is `not-met`.",
     select=lambda records, evidence: records if find_untraced_change(records[0].source, evidence) else [],
 )
 """The output must have at least as many new records as missing ones."""
@@ -254,18 +254,18 @@ UNPROCESSED_SHARE = Rule(
     "unprocessed-share",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.NO_OUTPUT,
-    condition="`every-fault` cannot tell which inputs the missing records belong to. Some inputs have expired or are "
-    "waiting for a full batch, and they are enough to explain the number of missing records. A real loss "
-    "could hide among those records.",
+    condition="The missing records have no ids, so only their number can be checked. For example, three records are "
+    "missing, and three inputs have expired or are waiting for a full batch. The numbers agree, but nothing "
+    "proves that the missing records belong to those inputs.",
     select=lambda records, evidence: _select_share(records, evidence, lambda _: True),
 )
 OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="The input's id has arrived in a differently batched record, but that record may not be the real "
-    "output. The record has new words, as an error message would. Or the input needs several records, and "
-    "one of them may have been repeated in place of another.",
+    condition="The input's id has reached the output, but in a batch of an unusual form. The batch has text that no "
+    "run without faults has, such as `failed to process A7001`, so it may be an error message. Or the input "
+    "needs several records, and the batch does not show whether each of them has arrived.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
 """New words raise this doubt only if the input of the run had no bad record."""
@@ -293,9 +293,9 @@ UNFINISHED = Rule(
     "unfinished",
     fate=Fate.LOST,
     risk=None,
-    condition="The application has failed or hung, so a later process might still deliver the record. The report "
-    "therefore calls the record missing, and not lost. The case is usually still wrong, because of its "
-    "outcome `failed` or `hung`.",
+    condition="The application has failed or hung, so a later process might still deliver the record. The outcome of "
+    "the case is therefore `failed` or `hung`, which is usually wrong too. The input still has the fate "
+    "`lost`, since this run did not deliver its output.",
     select=_select_unfinished,
 )
 """The case is not wrong if a stop at a bad record or an expired offset, or an endless fault, explains the outcome.
