@@ -263,9 +263,10 @@ OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="The input's id has reached the output, but in a batch of an unusual form. The batch has text that no "
-    "run without faults has, such as `failed to process A7001`, so it may be an error message. Or the input "
-    "needs several records, and the batch does not show whether each of them has arrived.",
+    condition="The input's id has reached the output, but in a record that combines the inputs differently than "
+    "without faults. That record has new text, such as `failed to process A7001`, so it may be an error "
+    "message. Or the input needs several results, and that record does not show whether each of them has "
+    "arrived.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
 """New words raise this doubt only if the input of the run had no bad record."""
