@@ -35,7 +35,7 @@ _TEXT = """\
 - **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.{race_caveat}
 - **Correct configurations that are accused: {accusation_score}.**
 
-A bug counts as *found* if it makes a default case of [`every-fault`](services.md) wrong, with `--instances 2`, and the repaired program passes. A configuration is *accused* if the program is correct, and `every-fault` does not pass it.
+A bug counts as *found* if [`every-fault --instances 2`](services.md) reports a wrong default case because of the bug, and passes the repaired program. A configuration is *accused* if the program is correct, and `every-fault` does not pass it.
 The samples are small, and not random.
 
 Each bug has a small service that turns orders into invoices, in a faulty variant and a repaired variant.

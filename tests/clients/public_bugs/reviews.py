@@ -52,8 +52,8 @@ REVIEWS: Mapping[str, Review] = {
         " The bug matches the linked report only by its symptom and trigger.",
     ),
     "librdkafka-4425": Review(
-        note="No default case changes a leader twice. This bug was not found by its symptom alone: the search"
-        " terms also named a suspected cause."
+        note="No default case changes a leader twice. The search of the issue tracker that led to this report"
+        " named a suspected cause as well as the symptom."
     ),
     "alpakka-382": Review(
         note="The loss is a rare race. The reproduction has 12 rebalances under traffic, and a case only one or two."
