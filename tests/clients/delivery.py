@@ -17,11 +17,12 @@ from typing import Any
 
 from scripts.long_forms.parts import run_part
 from tests.clients.applications import APPLICATIONS, Application, install_applications
-from tests.clients.delivery_page import REPEATS, TIMEOUT_S, Trial, format_case, update_page
+from tests.clients.delivery_page import TIMEOUT_S, Trial, format_case, update_page
 from tests.clients.selection import parse_selection
 
 MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
 SETUP_ERROR_EXIT_CODE = 2
+REPEATS = 5
 DIRECTORY = Path("build/delivery")
 """The default directory for programs and results."""
 

@@ -16,7 +16,6 @@ from tests.clients.tables import replace_generated_text
 
 PAGE_PATH = Path(__file__).parents[2] / "docs/reference/delivery.md"
 
-REPEATS = 5
 TIMEOUT_S = 20
 """Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""
 

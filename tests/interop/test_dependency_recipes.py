@@ -19,12 +19,10 @@ pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
 GUIDE_FILES = find_files((ROOT / "docs/guides/testing/databases.md").read_text("utf-8"))
 LISTED_OUTCOME = re.compile(r"^(\w+)(?: \(allowed\))?  +.+  \S+@", re.MULTILINE)
-SWITCHABLE_PROGRAMS = {
-    "sink.py": "services/postgres_billing.py",
-    "notify.py": "services/http_billing.py",
-    "shop.py": "services/flask_shop.py",
-}
-"""The programs that stand in for those of the guide if a test passes arguments, such as one that selects a defect."""
+SWITCHABLE_SINK = "services/postgres_billing.py"
+"""The program that stands in for the guide's sink if a test passes arguments, such as one that selects a defect."""
+PACKAGE_SOURCES = (SWITCHABLE_SINK, "services/flask_shop.py")
+"""The programs whose pinned packages are also those of the guide's programs."""
 WITH_ROW_COUNT = ("psql -XAt", "psql -X")
 """The replacement after which the rows of a recipe have a header and a footer."""
 USUAL_TABLES = {"invoices": "order_id", "orders": "id", "outbox": "order_id"}
@@ -34,9 +32,7 @@ USUAL_TABLES = {"invoices": "order_id", "orders": "id", "outbox": "order_id"}
 @pytest.fixture(scope="module")
 def packages(tmp_path_factory):
     programs = [scenario.service.program for scenario in SCENARIOS]
-    names = {
-        name for program in programs if program.source in SWITCHABLE_PROGRAMS.values() for name in program.packages
-    }
+    names = {name for program in programs if program.source in PACKAGE_SOURCES for name in program.packages}
     directory = tmp_path_factory.mktemp("recipes") / "packages"
     install_python_packages(directory, sorted(names))
     return directory
@@ -51,7 +47,9 @@ def run_recipe(tmp_path, packages):
 
     def run(recipe, options, arguments="", replacement=("", "")):
         """Add options for every-fault and arguments for the service, and return the exit code and all output."""
-        sources = {"orders.txt": "services/orders.jsonl"} | (SWITCHABLE_PROGRAMS if arguments else {})
+        sources = {"orders.txt": "services/orders.jsonl"}
+        if arguments:
+            sources["sink.py"] = SWITCHABLE_SINK
         files = GUIDE_FILES | {name: (DRIVERS_DIRECTORY / source).read_text() for name, source in sources.items()}
         script = files[recipe].replace(*replacement).replace(" -- ", f" --real-brokers 1 {options} -- ")
         files[recipe] = script.replace(".py", f".py {arguments}")
