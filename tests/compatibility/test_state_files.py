@@ -27,6 +27,8 @@ FILLED_VERSION_4 = FILLED_STATE.with_name("da5fcd4_filled_state.json")
 """The same for 0.7.0. Its account has each gap that a later run must recognize by its words."""
 FILLED_VERSION_4_FILES = [FILLED_VERSION_4, FILLED_STATE.with_name("e7c94b4_filled_state.json")]
 """The file of 0.8.0 adds the records of first offsets, of voters and of certificates."""
+FILLED_VERSION_5 = FILLED_STATE.with_name("a5cf612_filled_state.json")
+"""The file of 0.9.0 adds the losses, a rejected retention and the record of a shutdown."""
 LOSS_STATES = {
     (path.stem, history): stage
     for path in sorted(Path(__file__).parent.glob("data/loss-states/*.json"))
@@ -48,6 +50,7 @@ def test_released_state_file_resumes_with_the_same_changes_and_endings(name, tmp
         ("f9445b3", {"queued", "launched", "returned", "failed"}, {"replaced_goals"}),
         ("da5fcd4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
         ("e7c94b4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
+        ("a5cf612", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
     ],
 )
 def test_released_state_files_have_each_stage_and_fill_each_part(
@@ -101,6 +104,14 @@ def test_filled_file_of_version_4_has_valid_records_and_keeps_every_value(releas
     loss = {"earlier_offset": 0, "first_offset": 305, "leader_epoch": 1, "found_at_ms": 1798000000000}
     open_losses = [{"node_id": node_id, **replica, **loss, "is_older": False} for node_id in (2, 1) if has_losses]
     assert losses == {"open": open_losses, "accepted": [], "settled_ids": []}
+
+
+def test_filled_file_of_version_5_has_valid_records_and_keeps_every_value(tmp_path):
+    path = tmp_path / "state.json"
+
+    write_state(path, read_state(FILLED_VERSION_5, RECORD_TYPES))
+
+    assert json.loads(path.read_text()) == json.loads(FILLED_VERSION_5.read_text())
 
 
 @pytest.mark.parametrize(("release", "history"), LOSS_STATES)
