@@ -103,7 +103,7 @@ class Finding:
     is_lasting: bool = False
     """Whether it fails a gate however long the gate waits."""
     is_choice: bool = False
-    """Whether the operator must choose between heeding and accepting this warning. The plan assumes the latter."""
+    """Whether the operator must choose between heeding and accepting this finding. The plan assumes the latter."""
     is_for_manual_work: bool = False
     """Whether only an operator who runs the plan's commands by hand needs this warning. ``apply`` does not print it."""
     source: str = ""

@@ -55,6 +55,10 @@ _BROKER_PLACEMENT_SETTINGS = (*_PLACEMENT_SETTINGS, INTER_BROKER_LISTENER, INTER
 _OMITTED = Unknown("the running node has it, but its file does not; pass the whole file")
 _ONLY_FILE = Unknown("a file does not show whether it was edited since the last start", inherent=True)
 _EDITED = Unknown("its file differs from what it runs with; apply that change in a restart of its own")
+_EDITED_FOR_RESTART = Unknown(
+    "its file differs from what it runs with, and only the restart can show the result. To go on, check that edit "
+    "yourself, and give apply --accept risk=files_keep_directories_and_listeners"
+)
 
 
 def _report_edit(situation: Situation, member: Member, problem: str, if_intended: Advice | None = None) -> Finding:
@@ -250,8 +254,15 @@ def files_keep_directories_and_listeners(situation: Situation) -> Iterator[Findi
             if isinstance(running_value, Unknown) or isinstance(file_value, Unknown):
                 continue
             if node_listeners.split_list(running_value) != node_listeners.split_list(file_value):
-                yield report_unknown(f"the {name}", _EDITED, member.node_id)
+                yield _report_edited_placement(situation, name, member)
     yield from _report_omitted_directories(situation)
+
+
+def _report_edited_placement(situation: Situation, name: str, member: Member) -> Finding:
+    """Report an edit of a directory or listener, which may be the very purpose of a rolling restart."""
+    if not situation.goal.restart_all:
+        return report_unknown(f"the {name}", _EDITED, member.node_id)
+    return replace(report_unknown(f"the {name}", _EDITED_FOR_RESTART, member.node_id), is_choice=True)
 
 
 def _keeps_directories(member: Member) -> bool:

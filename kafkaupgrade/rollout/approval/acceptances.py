@@ -79,8 +79,8 @@ class Acceptances:
 
     def iter_missing(self, plan: Assessment, actions: Sequence[Action]) -> Iterator[MissingAcceptance]:
         """Yield what the operator has yet to accept."""
-        if not plan.is_complete and not self._accepts_incomplete:
-            yield MissingAcceptance(_INCOMPLETE, 'The report is incomplete: see "Not checked".')
+        if not self._accepts_incomplete:
+            yield from self._iter_unchecked(plan.triage.unchecked)
 
         announcements = Announcements(self._outages)
         for finding in plan.triage.outages:
@@ -103,6 +103,14 @@ class Acceptances:
 
         yield from self._iter_edits("COMMAND must edit the static", [action for action in actions if action.restart])
         yield from self._iter_edits("The run alters the dynamic", [action for action in actions if not action.restart])
+
+    def _iter_unchecked(self, findings: Sequence[Finding]) -> Iterator[MissingAcceptance]:
+        """A fact that no access could show is accepted as a risk of its own, so that no other gap passes with it."""
+        if not all(finding.is_choice for finding in findings):
+            yield MissingAcceptance(_INCOMPLETE, 'The report is incomplete: see "Not checked".')
+            return
+        for name in sorted({name_risk(finding) for finding in findings} - self.risks):
+            yield MissingAcceptance(f"risk={name}", 'Only the restart can show what is listed under "Not checked".')
 
     def _iter_edits(self, subject: str, actions: Sequence[Action]) -> Iterator[MissingAcceptance]:
         names = sorted({name for action in actions for name in action.edited_configs} - self._names["edit"])
