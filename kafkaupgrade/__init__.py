@@ -38,8 +38,6 @@ if _typing.TYPE_CHECKING:
     from kafkaupgrade.inspection.directory import inspect_directory as inspect_directory
     from kafkaupgrade.inspection.live import inspect_cluster as inspect_cluster
     from kafkaupgrade.inspection.live import inspect_cluster_async as inspect_cluster_async
-    from kafkaupgrade.inspection.waiting import wait_until_passed as wait_until_passed
-    from kafkaupgrade.inspection.waiting import wait_until_passed_async as wait_until_passed_async
     from kafkaupgrade.rendering.json_report import render_json as render_json
     from kafkaupgrade.rendering.report import render_markdown as render_markdown
     from kafkaupgrade.rendering.report import render_text as render_text
@@ -48,6 +46,8 @@ if _typing.TYPE_CHECKING:
     from kafkaupgrade.rollout.errors import RolloutError as RolloutError
     from kafkaupgrade.rollout.events import Event as Event
     from kafkaupgrade.rollout.events import EventKind as EventKind
+    from kafkaupgrade.rollout.gate_rounds import wait_until_passed as wait_until_passed
+    from kafkaupgrade.rollout.gate_rounds import wait_until_passed_async as wait_until_passed_async
     from kafkaupgrade.rollout.processes.command_template import NodeRestart as NodeRestart
     from kafkaupgrade.rollout.processes.interruption import Interruption as Interruption
 
@@ -68,8 +68,8 @@ _MODULE_BY_NAME = {
     "inspect_directory": "inspection.directory",
     "inspect_cluster": "inspection.live",
     "inspect_cluster_async": "inspection.live",
-    "wait_until_passed": "inspection.waiting",
-    "wait_until_passed_async": "inspection.waiting",
+    "wait_until_passed": "rollout.gate_rounds",
+    "wait_until_passed_async": "rollout.gate_rounds",
     "render_json": "rendering.json_report",
     "render_markdown": "rendering.report",
     "render_text": "rendering.report",

@@ -15,6 +15,7 @@ from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks import rule_sets
 from kafkaupgrade.checks.availability import Availability
 from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, Severity, warn_of_unknown
+from kafkaupgrade.checks.rules.leader_search import nodes_can_find_next_leader
 from kafkaupgrade.checks.rules.nodes import voters_are_registered
 from kafkaupgrade.checks.rules.partitions import describe_outage, partitions_are_available, topics_are_visible
 from kafkaupgrade.checks.rules.quorum import majority_is_caught_up, quorum_has_leader
@@ -85,6 +86,12 @@ def check_listeners(facts: ClusterFacts, *, node_ids: Collection[int], names: Co
     return Assessment(situation, tuple(rule_sets.apply_rules(rule_sets.LISTENER_CONDITIONS, situation)))
 
 
+def check_levels(facts: ClusterFacts, *, release: str) -> Assessment:
+    """Check that a node with this minor release can start at the finalized levels."""
+    situation = Situation(facts, Goal(), health=HealthTerms(starting_release=release))
+    return Assessment(situation, tuple(rule_sets.apply_rules(rule_sets.LEVEL_CONDITIONS, situation)))
+
+
 def check_stop(
     facts: ClusterFacts,
     node_id: int | Collection[int],
@@ -93,6 +100,7 @@ def check_stop(
     announced: Collection[str] | None = None,
     accept_outage: Collection[str] = (),
     accept_recovering: bool = False,
+    accept_bootstrap_servers: bool = False,
     has_failed_start: bool = False,
     require_healthy: bool = False,
     expected_ids: Collection[int] = (),
@@ -104,6 +112,7 @@ def check_stop(
       values of ``--announced``.
     * ``accept_outage`` accepts any outage of these topics, as for a leader that its followers cannot reach.
     * ``accept_recovering`` accepts stopping a broker that is starting, or has a replica that is ending an outage.
+    * ``accept_bootstrap_servers`` accepts that a node's list of controllers seems not to lead to the next leader.
     * ``has_failed_start`` says that the caller saw the broker's start fail. That accepts only the first of those.
     * With ``require_healthy``, the other nodes must pass `check_health`, with ``expected_ids`` and ``tolerances``.
       Otherwise their defects are warnings.
@@ -125,6 +134,8 @@ def check_stop(
     def judge(finding: Finding) -> Finding:
         accepts_interruption = accept_recovering or (has_failed_start and not finding.topics)
         if accepts_interruption and finding.is_from(no_recovery_is_interrupted):
+            return replace(finding, severity=Severity.WARNING, advice=None)
+        if accept_bootstrap_servers and finding.is_violation and finding.is_from(nodes_can_find_next_leader):
             return replace(finding, severity=Severity.WARNING, advice=None)
         if finding.outage is not None and finding.outage.topics and set(finding.outage.topics) <= set(accept_outage):
             return replace(finding, severity=Severity.WARNING, advice=None)

@@ -12,6 +12,7 @@ from typing import NamedTuple
 
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
+from kafkaupgrade.checks.bootstrap_lists import format_correction, list_stranded_nodes
 from kafkaupgrade.checks.findings import Finding, OutageKind, Severity
 from kafkaupgrade.checks.rules.partitions import partitions_are_available, topics_are_visible
 from kafkaupgrade.checks.rules.quorum import SMALLEST_REDUNDANT_QUORUM, is_voting, majority_is_caught_up
@@ -23,7 +24,7 @@ from kafkaupgrade.facts.node_settings import has_controller_role
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.advice import AFTER_STOP_GATE
-from kafkaupgrade.text.wording import format_all_nodes, format_count, format_names
+from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
 
 _STOP_RULES = (majority_is_caught_up, successors_are_listed, partitions_are_available, topics_are_visible)
 _STILL_COUNTS = "A stopped static voter still counts, so the quorum then has no leader during the next voter's restart."
@@ -72,6 +73,7 @@ def advise_on_departure(situation: Situation, node_ids: Collection[int], action:
     if not leaving_ids.isdisjoint(node_ids):
         costs += _list_unsettled_voters(situation, leaving_ids - retiring_ids.difference(node_ids))
         later = _predict_later_restarts(situation, leaving_ids)
+    costs += _describe_stranded_nodes(situation, leaving_ids.union(node_ids))
     sentences = costs
     if not costs and not later.sentences:
         is_leader = situation.facts.quorum.leader_id in node_ids
@@ -108,6 +110,20 @@ def _describe_broker_shortage(situation: Situation) -> list[str]:
     brokers = format_count(remaining_count, "broker")
     return [
         f"With {brokers} left, partitions of {format_names('topic', topics)} lose a replica, so first add a broker."
+    ]
+
+
+def _describe_stranded_nodes(situation: Situation, leaving_ids: frozenset[int]) -> list[str]:
+    """Name the nodes whose lists of controllers must be corrected before these controllers leave."""
+    if leaving_ids.isdisjoint(situation.facts.controllers):
+        return []
+    stranded_ids = list_stranded_nodes(situation, leaving_ids)
+    if not stranded_ids:
+        return []
+    nodes = format_names("node", stranded_ids)
+    return [
+        f"{capitalize(nodes)} could then not find the next leader, and a broker that cannot is fenced.",
+        f"To avoid that, first set {format_correction(situation, leaving_ids)} and restart each {AFTER_STOP_GATE}.",
     ]
 
 

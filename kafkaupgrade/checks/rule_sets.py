@@ -20,6 +20,7 @@ from kafkaupgrade.checks.rules import (
     configs,
     conversion,
     features,
+    leader_search,
     listeners,
     min_isr,
     node_files,
@@ -58,6 +59,7 @@ STOP_INVARIANTS = (
 STOP_EVIDENCE = (
     completeness.cluster_was_observed,
     addresses.next_leader_is_reachable,
+    leader_search.nodes_can_find_next_leader,
     replicas.no_recovery_is_interrupted,
     replicas.shutdown_is_controlled,
     stored_configs.dynamic_configs_survive_start,
@@ -91,6 +93,9 @@ SERVICE_CONDITIONS = (service.directories_have_space, service.coordinators_serve
 
 LISTENER_CONDITIONS = (listeners.listeners_serve_clients,)
 """The rules of ``health --only-listener``."""
+
+LEVEL_CONDITIONS = (startup.release_supports_finalized_levels,)
+"""The rules of ``health --only-levels``."""
 
 START_INVARIANTS = (
     startup.log_can_be_replayed,
@@ -131,6 +136,7 @@ _STATE_RULES = (
     nodes.voters_are_registered,
     voter_lists.static_voter_lists_agree,
     voter_lists.observers_list_all_voters,
+    leader_search.nodes_can_find_next_leader,
     startup.registrations_are_current,
     partitions.replicas_are_on_remaining_brokers,
     replicas.log_directories_are_online,
@@ -180,7 +186,7 @@ def list_all_rules() -> list[Rule]:
     """Return every rule once, for the documentation."""
     rules = [completeness.facts_were_readable, startup.migration_is_finalized, *INVARIANTS, *STOP_EVIDENCE]
     rules += [*_UPGRADE_RULES, *_DOWNGRADE_RULES, *_STATE_RULES, *HEALTH_CONDITIONS, *SERVICE_CONDITIONS]
-    rules += LISTENER_CONDITIONS
+    rules += [*LISTENER_CONDITIONS, *LEVEL_CONDITIONS]
     return list(dict.fromkeys(rules))
 
 

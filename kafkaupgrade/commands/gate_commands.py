@@ -14,7 +14,10 @@ from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.terminal import print_message
 from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.gate_terms import (
+    ACCEPT_BOOTSTRAP_SERVERS,
+    DEFAULT_STATE_FILE,
     KEEP_RECORDS,
+    ONLY_LEVELS,
     ONLY_LISTENER,
     STATE_FILE,
     UNSEEN_DIRECTORIES,
@@ -63,6 +66,12 @@ def add_stop_options(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="pass although the broker is still starting, or has a replica that is ending an outage",
     )
+    parser.add_argument(
+        ACCEPT_BOOTSTRAP_SERVERS,
+        action="store_true",
+        help="pass the leader although a node's controller.quorum.bootstrap.servers seems to have no other running "
+        "controller, as when an entry is another name for one",
+    )
     _add_record_options(parser, "pass only if the stop cannot elect a broker that has lost its oldest records")
     _add_common_options(parser)
 
@@ -79,7 +88,8 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="do not require free space or working coordinators, as in a rollback",
     )
-    parser.add_argument(
+    single_subjects = parser.add_mutually_exclusive_group()
+    single_subjects.add_argument(
         ONLY_LISTENER,
         metavar="NAME=FILE",
         type=_parse_listener,
@@ -87,6 +97,11 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
         default=[],
         help="check only that a client with these properties can use this listener of each --node-id, as a --verify "
         "of apply; a node without the listener passes; may be repeated",
+    )
+    single_subjects.add_argument(
+        ONLY_LEVELS,
+        metavar="VERSION",
+        help="check only that this minor release, such as 4.2, supports the finalized levels, as before a rollback",
     )
     parser.add_argument(
         "--stable-for",
@@ -101,12 +116,15 @@ def add_health_options(parser: argparse.ArgumentParser) -> None:
 
 def _add_record_options(parser: argparse.ArgumentParser, summary: str) -> None:
     parser.add_argument(
-        KEEP_RECORDS, action="store_true", help=f"{summary}; once that broker leads, all replicas delete those records"
+        KEEP_RECORDS,
+        action=argparse.BooleanOptionalAction,
+        help=f"{summary}, since all replicas delete those records once that broker leads; default: on",
     )
     parser.add_argument(
         STATE_FILE,
         metavar="FILE",
-        help=f"with {KEEP_RECORDS}, a state file of apply, which has the losses that were found or accepted",
+        help="a state file of apply, which has the losses that were found or accepted; "
+        f"default: {DEFAULT_STATE_FILE}, if it exists and is this cluster's",
     )
 
 
@@ -212,23 +230,24 @@ def _build_wait(
     options: argparse.Namespace,
 ) -> Callable[[Mapping[str, Any], WaitClock, Callable[[str], object]], Awaitable[Assessment]]:
     """Return the function that runs the gate's rounds. It takes the inputs, a clock, and the receiver of reasons."""
-    from kafkaupgrade.inspection.waiting import wait_for_gate
+    from kafkaupgrade.rollout.errors import RolloutError
+    from kafkaupgrade.rollout.gate_rounds import wait_for_gate
 
     check = build_check(options)
-    limits = {"wait_s": options.wait, "stable_for_s": options.stable_for}
-    if options.state_file is not None and not options.keep_records:
-        raise ToolError(f"{STATE_FILE} needs {KEEP_RECORDS}")
+    has_one_subject = options.command == "health" and bool(options.only_listener or options.only_levels)
 
     async def wait(inputs: Mapping[str, Any], clock: WaitClock, on_wait: Callable[[str], object]) -> Assessment:
-        if not options.keep_records:
-            return await wait_for_gate(check, inputs, clock, on_wait=on_wait, **limits)
-
-        from kafkaupgrade.rollout.errors import RolloutError
-        from kafkaupgrade.rollout.record_gate import read_known_state, wait_for_record_gate
-
         try:
-            state = read_known_state(options.state_file)
-            return await wait_for_record_gate(check, inputs, clock, state, on_wait=on_wait, **limits)
+            return await wait_for_gate(
+                check,
+                inputs,
+                clock,
+                wait_s=options.wait,
+                stable_for_s=options.stable_for,
+                keep_records=options.keep_records is not False and not has_one_subject,
+                state_file=options.state_file,
+                on_wait=on_wait,
+            )
         except RolloutError as error:
             raise ToolError(str(error)) from None
 
@@ -239,7 +258,35 @@ def build_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessm
     """Return the check that a gate applies in each round. Raises ``GoalError`` or ``ToolError``."""
     if options.command != "health":
         return _build_stop_check(options)
+    if options.only_levels:
+        return _build_level_check(options)
     return _build_listener_check(options) if options.only_listener else _build_health_check(options)
+
+
+def _reject_unchecked_options(options: argparse.Namespace, only_option: str) -> None:
+    """Raise ``ToolError`` for an option whose condition a check of a single subject would silently leave out."""
+    unchecked = {
+        "--release-version": options.release_version,
+        "--expect-nodes": options.expect_nodes,
+        KEEP_RECORDS: options.keep_records,
+    }
+    if only_option == ONLY_LEVELS:
+        unchecked["--node-id"] = options.node_id
+    for option, value in unchecked.items():
+        if value:
+            raise ToolError(f"{only_option} would not check {option}, so run health again for that")
+
+
+def _build_level_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
+    from kafkaproto.tools.kafka.feature_levels import metadata_version
+    from kafkaupgrade.gates import check_levels
+
+    _reject_unchecked_options(options, ONLY_LEVELS)
+    try:
+        version = metadata_version(options.only_levels)
+    except ToolError as error:
+        raise ToolError(f"{ONLY_LEVELS}: {error}") from None
+    return partial(check_levels, release=version.release)
 
 
 def _build_listener_check(options: argparse.Namespace) -> Callable[[ClusterFacts], Assessment]:
@@ -247,14 +294,7 @@ def _build_listener_check(options: argparse.Namespace) -> Callable[[ClusterFacts
 
     if not options.node_id:
         raise ToolError(f"{ONLY_LISTENER} needs --node-id")
-    unchecked = {
-        "--release-version": options.release_version,
-        "--expect-nodes": options.expect_nodes,
-        KEEP_RECORDS: options.keep_records,
-    }
-    for option, value in unchecked.items():
-        if value:
-            raise ToolError(f"{ONLY_LISTENER} would not check {option}, so run health again for that")
+    _reject_unchecked_options(options, ONLY_LISTENER)
     names = [name for name, _ in options.only_listener]
     if len(set(names)) < len(names):
         raise ToolError(f"{ONLY_LISTENER} takes one file for each listener, so run health again for a further client")
@@ -290,6 +330,7 @@ def _build_stop_check(options: argparse.Namespace) -> Callable[[ClusterFacts], A
         announced=options.announced,
         accept_outage=options.accept_outage,
         accept_recovering=options.accept_recovering,
+        accept_bootstrap_servers=options.accept_bootstrap_servers,
         require_healthy=options.require_healthy,
         expected_ids=options.expect_nodes,
         tolerances=_build_tolerances(options),

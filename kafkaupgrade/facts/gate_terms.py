@@ -15,9 +15,13 @@ LEADER_WAIT_S = 10.0
 DEFAULT_WAIT_S = 600
 """How long the gates of a plan wait."""
 
+ACCEPT_BOOTSTRAP_SERVERS = "--accept-bootstrap-servers"
 ONLY_LISTENER = "--only-listener"
+ONLY_LEVELS = "--only-levels"
 KEEP_RECORDS = "--keep-records"
+NO_KEEP_RECORDS = "--no-keep-records"
 STATE_FILE = "--state-file"
+DEFAULT_STATE_FILE = "kafka-upgrade-state.json"
 
 # The entries of ``--accept-unseen`` besides node ids.
 UNSEEN_TOPICS = "topics"
@@ -55,5 +59,7 @@ class HealthTerms:
     """The nodes that must have free space and working coordinators."""
     listener_names: tuple[str, ...] = ()
     """The listeners of ``examined_ids``, if the check is about those alone."""
+    starting_release: str | None = None
+    """The release that must support the finalized levels, if the check is about that alone."""
     old_processes: Mapping[int, ProcessIdentity] = field(default_factory=dict)
     """The processes that must have been replaced by new ones, by node id."""

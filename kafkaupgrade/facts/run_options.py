@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S
+from kafkaupgrade.facts.gate_terms import DEFAULT_STATE_FILE, DEFAULT_WAIT_S
 
 ACCEPT_FORMS = (
     "incomplete, quorum, offline=TOPICS, under-min-isr=TOPICS, edit=CONFIGS, change=CONFIGS, risk=NAMES, "
@@ -26,7 +26,7 @@ _DEFAULT_STABLE_FOR_S = 30
 class RunOptions:
     """The options of ``kafka-upgrade apply`` that describe neither the goal nor the connection."""
 
-    state_file: str | Path = "kafka-upgrade-state.json"
+    state_file: str | Path = DEFAULT_STATE_FILE
     dry_run: bool = False
     finalize: bool = False
     """Whether to pass the irreversible steps that the run reaches before it restarts a node."""

@@ -18,6 +18,7 @@ from kafkaupgrade.checks.rules import (
     clients,
     configs,
     features,
+    leader_search,
     plugins,
     quorum,
     release_notes,
@@ -47,6 +48,8 @@ _DAMAGE_RULES = (
     plugins.configured_classes_can_load,
 )
 """The rules whose violations need a repair rather than a decision."""
+_STANDING_RULES = (clients.clients_are_accepted, leader_search.nodes_can_find_next_leader)
+"""The rules whose choices matter even if no step remains. Upgraded brokers reject a client, and any leader may fail."""
 _HEALTH_RULES = tuple(rule for rule in DEFECT_RULES if rule not in _DAMAGE_RULES)
 """The rules that report a defect as a mere warning. The cluster does not pass ``health`` with one."""
 
@@ -124,8 +127,7 @@ def _select_list(triage: Triage, finding: Finding) -> list[Finding]:
         return triage.work if is_resolved else triage.problems
     if finding.is_from(*_HEALTH_RULES):
         return triage.problems
-    # Upgraded brokers reject a client even if no step remains.
-    if finding.is_choice and (triage.steps or finding.is_from(clients.clients_are_accepted)):
+    if finding.is_choice and (triage.steps or finding.is_from(*_STANDING_RULES)):
         return triage.decisions
     if _is_announced_outage(finding, triage.steps):
         return triage.outages

@@ -11,6 +11,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaupgrade.checks.bootstrap_lists import list_stranded_nodes
 from kafkaupgrade.checks.rule_sets import STOP_INVARIANTS, collect_findings
 from kafkaupgrade.checks.rules.quorum import majority_is_caught_up
 from kafkaupgrade.checks.rules.replicas import find_lagging_brokers
@@ -25,6 +26,7 @@ class _Rank(NamedTuple):
 
     is_running: bool
     runs_all_roles: bool
+    finds_next_leader: bool
     is_broker_only: bool
     is_leader: bool
     is_in_sync: bool
@@ -50,8 +52,10 @@ def order_restarts(situation: Situation, restarts: Iterable[Restart]) -> list[Re
 def _sort_by_preference(situation: Situation, restarts: Iterable[Restart]) -> list[Restart]:
     """Sort the restarts: nodes that are down, standby controllers, the active controller, and then brokers.
 
-    In this order, the quorum's leader changes only once.
+    In this order, the quorum's leader changes only once. A node that could not find the next leader precedes the
+    controllers, since its restart may correct that.
     """
+    stranded_ids = set(list_stranded_nodes(situation))
     lagging_ids = find_lagging_brokers(situation).keys()
 
     def rank(restart: Restart) -> _Rank:
@@ -59,6 +63,7 @@ def _sort_by_preference(situation: Situation, restarts: Iterable[Restart]) -> li
         return _Rank(
             is_running=not member.is_down,
             runs_all_roles=not member.has_down_role,
+            finds_next_leader=member.node_id not in stranded_ids,
             is_broker_only=member.controller is None,
             is_leader=member.node_id == situation.facts.quorum.leader_id,
             # Stopping a broker that is out of sync costs nothing, and the restart may let it catch up.

@@ -31,6 +31,8 @@ def describe_verdict(assessment: Assessment) -> str:
     terms = assessment.situation.health
     if terms is not None and terms.listener_names:
         return _describe_listener_verdict(assessment, terms)
+    if terms is not None and terms.starting_release:
+        return _describe_level_verdict(terms.starting_release, assessment.outcome)
     if terms is not None:
         return _describe_health_verdict(assessment)
     return f"{_describe_subject(assessment, format_metadata_version)}: {_describe_outcome(assessment)}"
@@ -86,6 +88,14 @@ def _describe_listener_verdict(assessment: Assessment, terms: HealthTerms) -> st
         if missing_names := [name for name in terms.listener_names if name not in served_names]:
             sentences.append(f"Node {node_id} has no {format_names('listener', missing_names)}.")
     return " ".join(sentences)
+
+
+def _describe_level_verdict(release: str, outcome: Outcome) -> str:
+    if outcome is Outcome.PASSED:
+        return f"Kafka {release} supports the finalized levels."
+    if outcome is Outcome.BLOCKED:
+        return f"Kafka {release} can no longer run in this cluster."
+    return f"Kafka {release} is not known to support the finalized levels: the check is incomplete."
 
 
 def _describe_health_verdict(assessment: Assessment) -> str:

@@ -90,7 +90,9 @@ class RunContext:
         """The connections to the approved cluster."""
         if self._access is None:
             assert self.state.cluster_id is not None
-            self._access = ClusterAccess(self.inputs, self.state.cluster_id, self.state.approval, self.on_facts)
+            # Each round of a gate would repeat the notices and the progress.
+            inputs = replace(self.inputs, on_notice=lambda _: None, on_progress=None)
+            self._access = ClusterAccess(inputs, self.state.cluster_id, self.state.approval, self.on_facts)
         return self._access
 
     @property

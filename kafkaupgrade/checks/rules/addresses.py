@@ -172,7 +172,7 @@ def _is_listed_address_edited(situation: Situation, voter_id: int) -> bool:
     return False
 
 
-def _find_recorded_address(situation: Situation, member: Member) -> Address | None:
+def find_recorded_address(situation: Situation, member: Member) -> Address | None:
     """Return the member's address in the voter set, preferring that of its controller listener.
 
     Returns ``None`` if the voter set has no address for the member, as in a mock's copy, which redacts addresses.
@@ -189,7 +189,7 @@ def _find_recorded_address(situation: Situation, member: Member) -> Address | No
 
 def _compare_with_voter_set(situation: Situation, member: Member, advertised: Address) -> str | None:
     """Describe how the advertised address differs from that in the voter set, or return ``None`` if they match."""
-    recorded = _find_recorded_address(situation, member)
+    recorded = find_recorded_address(situation, member)
     if recorded is None or is_same_address(recorded, advertised):
         return None
     if advertised.is_wildcard and advertised.port == recorded.port:
@@ -233,7 +233,7 @@ def voter_set_is_reachable(situation: Situation) -> Iterator[Finding]:
 
     voter_ids_by_address: dict[Address, int] = {}
     for member in situation.voting_members:
-        recorded = _find_recorded_address(situation, member)
+        recorded = find_recorded_address(situation, member)
         if recorded is None or member.is_down:
             continue
 

@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
+from kafkaupgrade.checks.bootstrap_lists import format_correction, may_be_cut_off
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.retired_roles import has_retired_broker
 from kafkaupgrade.checks.rules.quorum import may_be_declared_gone
@@ -19,7 +20,7 @@ from kafkaupgrade.facts.processes import identify_process
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
 from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import format_names
+from kafkaupgrade.text.wording import capitalize, format_names
 
 _LISTS_FENCED_BROKERS = "4.0"
 """The first release whose DescribeCluster can include fenced brokers (KIP-1073)."""
@@ -44,6 +45,7 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
             advice = Advice.of("start each, or pass --gone ID if it is permanently gone")
         else:
             advice = Advice.of("start each")
+        advice = _add_search_advice(situation, down_members, advice)
         yield Finding(Severity.WARNING, f"Down: {format_names('node', down_ids)}.", advice, node_ids=down_ids)
 
     ids_by_label: dict[str, list[int]] = {}
@@ -54,9 +56,22 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
         yield Finding(Severity.WARNING, f"{role_label}: {format_names('node', role_ids)}.", node_ids=tuple(role_ids))
 
     for label, noun, applies in _IMPAIRMENTS:
-        node_ids = tuple(member.node_id for member in situation.judged_members if applies(member))
-        if node_ids:
-            yield Finding(Severity.WARNING, f"{label}: {format_names(noun, node_ids)}.", node_ids=node_ids)
+        if members := list(filter(applies, situation.judged_members)):
+            node_ids = tuple(member.node_id for member in members)
+            advice = _add_search_advice(situation, members, None) if applies is _is_cut_off else None
+            yield Finding(Severity.WARNING, f"{label}: {format_names(noun, node_ids)}.", advice, node_ids=node_ids)
+
+
+def _add_search_advice(situation: Situation, members: Sequence[Member], advice: Advice | None) -> Advice | None:
+    """Add the remedy for a broker that cannot find the leader, which looks like one that is down."""
+    node_ids = [member.node_id for member in members if may_be_cut_off(situation, member)]
+    if not node_ids:
+        return advice
+    remedy = (
+        f"if the process of {format_names('broker', node_ids)} is running, it may not find the leader: "
+        f"set {format_correction(situation)} and restart it"
+    )
+    return Advice.of(remedy if advice is None else f"{advice.text}. {capitalize(remedy)}")
 
 
 def _is_down(member: Member) -> bool:

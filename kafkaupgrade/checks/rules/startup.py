@@ -7,7 +7,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Mapping
 
 from kafkaproto.kraft.controller_rules.features import Cause, Rejection, Update
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY, MINIMUM_LEVEL
@@ -140,10 +140,33 @@ def nodes_support_finalized_levels(situation: Situation) -> Iterator[Finding]:
 
         unsupported = _list_unsupported_levels(member, release, finalized_levels)
         if unsupported:
-            levels = [f"{update.feature}={format_level(update.feature, update.level)}" for update in unsupported]
-            text = f"Node {member.node_id} has Kafka {release}, which exits on the finalized {', '.join(levels)}."
+            text = f"Node {member.node_id} has Kafka {release}, which exits on {_describe_finalized(unsupported)}."
             advice = Advice.of("start it with a later release")
             yield Finding(Severity.HAZARD, text, advice, node_ids=(member.node_id,))
+
+
+@rule(source="KIP-584, KIP-778")
+def release_supports_finalized_levels(situation: Situation) -> Iterator[Finding]:
+    """A node that is rolled back to a release without one of the finalized levels exits at its start."""
+    assert situation.health is not None
+    release = situation.health.starting_release
+    assert release is not None
+    if unsupported := list_levels_beyond(release, situation.levels):
+        text = f"Kafka {release} exits on {_describe_finalized(unsupported)}."
+        advice = Advice.of("keep the present binaries, or first plan a downgrade with kafka-upgrade plan --downgrade")
+        yield Finding(Severity.HAZARD, text, advice, is_lasting=True)
+
+
+def list_levels_beyond(release: str, levels: Mapping[str, int]) -> list[Update]:
+    """Return those of these levels that a release does not support."""
+    ranges = find_release_ranges(release)
+    updates = (Update(feature, level) for feature, level in levels.items())
+    return [update for update in updates if not supports(ranges, update)]
+
+
+def _describe_finalized(updates: Iterable[Update]) -> str:
+    levels = [f"{update.feature}={format_level(update.feature, update.level)}" for update in updates]
+    return f"the finalized {', '.join(levels)}"
 
 
 def _list_unsupported_levels(member: Member, release: str, levels: Iterable[Update]) -> list[Update]:

@@ -104,6 +104,11 @@ def carry_over(earlier: State, approval: Approval, facts: ClusterFacts) -> Appro
     )
 
 
+def has_approved_risk(approval: Approval, name: str) -> bool:
+    """Return whether the approved plan had the risk with this name, which the operator has therefore accepted."""
+    return f"risk:{name}" in approval.permits
+
+
 def _name_permit(finding: Finding) -> str:
     return f"risk:{name_risk(finding)}" if finding.unknown is None else f"unchecked:{finding.rule}"
 

@@ -88,9 +88,6 @@ class ClusterAccess:
             inputs,
             bootstrap_controllers=inputs.bootstrap_controllers and bootstrap,
             bootstrap_servers=inputs.bootstrap_servers and bootstrap,
-            # Each round of a gate would repeat these.
-            on_notice=lambda _: None,
-            on_progress=None,
             on_image=self._keep_image,
         )
         self.last_image: Image | None = None

@@ -8,10 +8,10 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.client.address_book import BROKER
-from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
+from kafkaupgrade.checks.rules.startup import list_levels_beyond
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.members import find_release_ranges, supports
+from kafkaupgrade.facts.gate_terms import ACCEPT_BOOTSTRAP_SERVERS, NO_KEEP_RECORDS
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.plan_gates import PlanGates
 from kafkaupgrade.planning.steps import Restart
@@ -19,8 +19,10 @@ from kafkaupgrade.rollout.actions import Hold
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.losses import list_damaged_ids
 from kafkaupgrade.rollout.state.records import ChangedNode, StepStage, merge_changes
+from kafkaupgrade.rollout.verification.gates import accepts_bootstrap_servers
 from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.verification.repair_gates import list_record_options
+from kafkaupgrade.text import remedies
 from kafkaupgrade.text.document import Item
 
 
@@ -29,7 +31,7 @@ class NodeRollback(NamedTuple):
 
     change: ChangedNode
     restart: Restart
-    """Its ``ok_to_stop`` lacks ``--keep-records``, since the script's override must be able to leave that out."""
+    """Its ``ok_to_stop`` names no state file, since the script looks for that only when it runs."""
 
     @property
     def may_be_broker(self) -> bool:
@@ -38,9 +40,10 @@ class NodeRollback(NamedTuple):
 
     def as_json(self, context: RunContext) -> dict[str, object]:
         """Return the restart for a program that rolls back by itself."""
-        if not self.may_be_broker:
+        record_options = list_record_options(context)
+        if not self.may_be_broker or not record_options:
             return self.restart.as_json()
-        ok_to_stop = f"{self.restart.ok_to_stop} {shlex.join(list_record_options(context))}"
+        ok_to_stop = f"{self.restart.ok_to_stop} {shlex.join(record_options)}"
         return replace(self.restart, ok_to_stop=ok_to_stop).as_json()
 
 
@@ -51,7 +54,9 @@ class Rollback(NamedTuple):
     cautions: Sequence[Item] = ()
     obstacle: str | None = None
     last_health: str | None = None
-    """The ``health`` command that, with ``--keep-records``, shows whether any loss remains after the last node."""
+    """The ``health`` command that shows whether any loss remains after the last node."""
+    level_check: str = ""
+    """The ``health`` command that reaches the cluster, for the check of its finalized levels."""
 
 
 def plan_rollback(context: RunContext) -> Rollback:
@@ -63,13 +68,15 @@ def plan_rollback(context: RunContext) -> Rollback:
         if feature := _find_unsupported(context, node):
             return Rollback(obstacle=f"Kafka {node.previous_release} cannot run the present {feature}.")
     approval = context.approval
-    gates = PlanGates(context.access.describe_connection(), approval.expected_ids, approval.tolerances)
+    connection = context.access.describe_connection()
+    gates = PlanGates(connection, approval.expected_ids, approval.tolerances)
     restarts = _plan_restarts(context, nodes, gates)
     last_health = None
     if list_damaged_ids(context.state) or any(restart.may_be_broker for restart in restarts):
         awaiting_repair = approval.tolerances.awaiting_repair - {node.node_id for node in nodes}
         last_health = gates.format_after_start([], None, awaiting_repair)
-    return Rollback(restarts, _list_cautions(context), last_health=last_health)
+    level_check = remedies.run_gate("health", [], connection)
+    return Rollback(restarts, _list_cautions(context), last_health=last_health, level_check=level_check)
 
 
 def _list_cautions(context: RunContext) -> list[Item]:
@@ -105,9 +112,7 @@ def _find_unsupported(context: RunContext, node: ChangedNode) -> str | None:
     facts = context.last_facts
     if facts is None or isinstance(facts.levels, Unknown) or node.release is None or node.previous_release is None:
         return None
-    ranges = find_release_ranges(node.previous_release)
-    updates = (Update(feature, level) for feature, level in facts.levels.items())
-    return next((update.feature for update in updates if not supports(ranges, update)), None)
+    return next((update.feature for update in list_levels_beyond(node.previous_release, facts.levels)), None)
 
 
 def _order_nodes(context: RunContext) -> list[ChangedNode]:
@@ -156,8 +161,11 @@ def _plan_restarts(context: RunContext, nodes: Sequence[ChangedNode], gates: Pla
         if _may_be_stuck_starting(context, node.node_id):
             # Otherwise no gate would let the broker stop.
             ok_to_stop += " --accept-recovering"
-        # A full volume or a failed coordinator may predate the rollout, and must not strand the other nodes.
-        health = f"{gates.format_after_start([node.node_id], None, awaiting_repair)} --accept-impaired"
+        if accepts_bootstrap_servers(context):
+            ok_to_stop += f" {ACCEPT_BOOTSTRAP_SERVERS}"
+        # A full volume, a failed coordinator or a loss may predate the rollout, and must not strand the other nodes.
+        health = gates.format_after_start([node.node_id], None, awaiting_repair)
+        health += f" --accept-impaired {NO_KEEP_RECORDS}"
         restart = Restart(node.node_id, node.previous_release, ok_to_stop=ok_to_stop, health=health)
         rollbacks.append(NodeRollback(node, restart))
     return rollbacks

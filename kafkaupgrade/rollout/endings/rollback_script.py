@@ -18,11 +18,10 @@ from pathlib import Path
 
 from kafkaproto.records.files import write_atomically
 from kafkaproto.tools.runner import visible
-from kafkaupgrade.facts.gate_terms import KEEP_RECORDS, STATE_FILE
+from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S, NO_KEEP_RECORDS, ONLY_LEVELS, STATE_FILE
 from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.context import RunContext
-from kafkaupgrade.rollout.endings.losses import list_damaged_ids
 from kafkaupgrade.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback
 from kafkaupgrade.rollout.processes.command_template import NodeRestart
 from kafkaupgrade.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock, name_run_lock
@@ -40,7 +39,7 @@ _HEADER = """\
 # Rolls back {nodes}, one at a time. It stops at the first failure.
 #
 # Usage: {usage}
-# Do not run it once anyone has finalized the upgrade, since the old binaries would not start.
+# It restarts no node once anyone has finalized a level that the old binaries do not support.
 #
 # DOWN=ID,...  These nodes' processes have ended. They start first, without ok-to-stop.
 # SKIP=ID,...  These nodes need no restart: they are rolled back, or COMMAND has left them untouched.
@@ -55,22 +54,35 @@ _RECORD_GUARD = f"""\
 keep_records() {{
     if [ "${{ACCEPT_DATA_LOSS:-}}" = yes ]; then
         echo "Not verified: the first offsets. With ACCEPT_DATA_LOSS=yes, all replicas may lose records."
-        "$@"
+        "$@" {NO_KEEP_RECORDS}
         return
     fi
     status=0
     if [ -e "$state_file" ]; then
-        "$@" {KEEP_RECORDS} {STATE_FILE} "$state_file" || status=$?
+        "$@" {STATE_FILE} "$state_file" || status=$?
     else
-        "$@" {KEEP_RECORDS} || status=$?
+        "$@" || status=$?
     fi
     # The override helps only if the gate passes without the comparison.
-    if [ "$status" -ne 0 ] && "$@" --wait 0 >/dev/null 2>&1; then
+    if [ "$status" -ne 0 ] && "$@" {NO_KEEP_RECORDS} --wait 0 >/dev/null 2>&1; then
         echo "To go on without comparing the first offsets, set ACCEPT_DATA_LOSS=yes." \\
             "All replicas may then delete the records that one of them has lost." >&2
     fi
     return "$status"
 }}
+"""
+
+# Nodes that are down may keep the cluster from responding, so only a certain verdict stops the script.
+_LEVEL_GUARD = """\
+require_levels() {
+    status=0
+    "$@" || status=$?
+    if [ "$status" -eq 1 ]; then
+        trap 'rm -f -- "$command_lock"' EXIT
+        fail "The rollback has stopped, since the old binaries would not start. Its state file is kept."
+    fi
+    [ "$status" -eq 0 ] || echo "Not verified: that the old binaries support the finalized levels."
+}
 """
 
 _MAIN = """\
@@ -107,6 +119,7 @@ report_stop() {{
 }}
 position="before its first node"
 trap report_stop EXIT
+[ -z "$down" ] || check_levels 0
 for node in {ids}; do
     if is_listed "$down" "$node" && ! is_listed "$finished" "$node"; then
         position="at node $node"
@@ -115,6 +128,7 @@ for node in {ids}; do
         "restart_$node"
     fi
 done
+check_levels {wait_s}
 for node in {ids}; do
     if is_listed "$finished" "$node"; then
         continue
@@ -167,13 +181,8 @@ def update_script(context: RunContext) -> None:
 def save_script(context: RunContext, script: str) -> None:
     """Write the script, unless an earlier one has the COMMAND that this run lacks. Raises ``OSError``."""
     path = name_script(context)
-    if context.restarter is not None or not path.exists() or _could_spread_loss(context, path):
+    if context.restarter is not None or not path.exists():
         write_atomically(path, script.encode(errors="surrogateescape"))
-
-
-def _could_spread_loss(context: RunContext, path: Path) -> bool:
-    """Return whether a loss is known, and the script is from a release whose gates ignore that."""
-    return bool(list_damaged_ids(context.state)) and KEEP_RECORDS.encode() not in path.read_bytes()
 
 
 def format_usage(context: RunContext, rollback: Rollback) -> str:
@@ -217,8 +226,9 @@ def format_script(context: RunContext, rollback: Rollback) -> str:
     node_ids = [node.change.node_id for node in rollback.nodes]
     releases = list_old_releases(rollback)
     usage = format_usage(context, rollback)
-    lines = [_HEADER.format(nodes=format_all_nodes(node_ids), usage=visible(usage)), _RECORD_GUARD]
+    lines = [_HEADER.format(nodes=format_all_nodes(node_ids), usage=visible(usage)), _RECORD_GUARD, _LEVEL_GUARD]
     lines += _iter_preconditions(context, rollback, usage)
+    lines += ["", *_format_level_check(rollback)]
     for node in rollback.nodes:
         number = 0 if node.change.release is None else releases.index(_get_old_release(node.change)) + 1
         lines += ["", *_iter_functions(context, node, version_variable=f"version_{number}")]
@@ -226,7 +236,12 @@ def format_script(context: RunContext, rollback: Rollback) -> str:
     ids = list(map(str, node_ids))
     last_check = "" if rollback.last_health is None else f"keep_records {rollback.last_health}"
     main = _MAIN.format(
-        ids=" ".join(ids), id_list=",".join(ids), files=files, scope=SCRIPT_SCOPE, last_check=last_check
+        ids=" ".join(ids),
+        id_list=",".join(ids),
+        files=files,
+        scope=SCRIPT_SCOPE,
+        last_check=last_check,
+        wait_s=DEFAULT_WAIT_S,
     )
     lines += ["", main]
     return "\n".join(lines)
@@ -256,6 +271,15 @@ def _iter_preconditions(context: RunContext, rollback: Rollback, usage: str) -> 
     with suppress(OSError):
         yield f"cd {shlex.quote(str(Path.cwd()))}"
     yield f"PATH=$PATH:{shlex.quote(str(Path(sys.executable).parent))}"
+
+
+def _format_level_check(rollback: Rollback) -> list[str]:
+    """Return the function that checks each old release. Its argument says how long to wait for the cluster."""
+    lines = []
+    for number, release in enumerate(list_old_releases(rollback), start=1):
+        minor_release = release or f'"$(echo "$version_{number}" | cut -d . -f 1,2)"'
+        lines.append(f'require_levels {rollback.level_check} {ONLY_LEVELS} {minor_release} --wait "$1"')
+    return _format_function("check_levels", lines or [":"])
 
 
 def _iter_functions(context: RunContext, node: NodeRollback, version_variable: str) -> Iterator[str]:

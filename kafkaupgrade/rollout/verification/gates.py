@@ -9,6 +9,9 @@ from typing import NamedTuple
 
 from kafkaproto.client.errors import ClientError, ClusterIdError
 from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.checks.bootstrap_lists import format_correction
+from kafkaupgrade.checks.rules.leader_search import nodes_can_find_next_leader
+from kafkaupgrade.checks.rules.nodes import nodes_are_running
 from kafkaupgrade.checks.rules.replicas import no_recovery_is_interrupted
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import Goal
@@ -18,12 +21,14 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.gates import check_health, check_stop
 from kafkaupgrade.inspection.waiting import describe_stable_time, list_failures, repeat_check
 from kafkaupgrade.planning.batches import BatchRules
+from kafkaupgrade.rollout.approval.approvals import has_approved_risk
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import PendingRestart
 from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.verification.stranded_partitions import list_stranded_topics
+from kafkaupgrade.text.advice import AFTER_STOP_GATE
 from kafkaupgrade.text.wording import capitalize, format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
@@ -54,6 +59,12 @@ def describe_blocked_stop(node_ids: Sequence[int]) -> str:
     return f"{capitalize(format_all_nodes(node_ids))} cannot be stopped."
 
 
+def accepts_bootstrap_servers(context: RunContext) -> bool:
+    """Return whether the operator vouches for the lists of controllers that seem not to lead to the next leader."""
+    name = nodes_can_find_next_leader.name
+    return name in context.acceptances.risks or has_approved_risk(context.approval, name)
+
+
 async def pass_stop_gate(context: RunContext, node_ids: Sequence[int], *, remaining_s: float | None = None) -> StopPass:
     """Wait until the first node can be stopped, with those others that may restart with it, and the rest are healthy.
 
@@ -78,6 +89,7 @@ async def pass_stop_gate(context: RunContext, node_ids: Sequence[int], *, remain
             accept_unavoidable=bool(announced),
             announced=announced,
             accept_recovering=accept_recovering,
+            accept_bootstrap_servers=accepts_bootstrap_servers(context),
             has_failed_start=has_seen_start_fail(context, facts, first_id),
             require_healthy=True,
             expected_ids=approval.expected_ids,
@@ -199,7 +211,7 @@ def _build_failure(context: RunContext, gate: _Gate, result: Assessment) -> Step
     suspect_ids = dict.fromkeys(suspect_id for finding in result.blockers for suspect_id in finding.node_ids)
     failure = StepError(
         gate.failure,
-        list_failures(result),
+        [*list_failures(result), *_list_search_advice(result)],
         node_id=next(iter(suspect_ids), None) if node_id is None else node_id,
         suspect_ids=suspect_ids,
     )
@@ -208,9 +220,21 @@ def _build_failure(context: RunContext, gate: _Gate, result: Assessment) -> Step
         failure.remedy = f"Wait until the broker has recovered, and {RESUME}."
         failure.condition = "If it is stuck, and may begin its recovery again"
         failure.accept = [f"{RECOVERING}={stopped_id}" for stopped_id in gate.node_ids if stopped_id in recovering_ids]
+    elif any(finding.is_from(nodes_can_find_next_leader) for finding in result.blockers):
+        correction = format_correction(result.situation)
+        failure.remedy = f"Set {correction} on those nodes, restart each {AFTER_STOP_GATE}, and {RESUME}."
+        failure.condition = "If an entry of each list does reach another voter"
+        failure.options = ["--replan"]
+        failure.accept = [f"risk={nodes_can_find_next_leader.name}"]
     else:
         _choose_remedy(context, result, failure)
     return failure
+
+
+def _list_search_advice(result: Assessment) -> list[str]:
+    """Return the advice for each broker that may only be unable to find the leader, since no rollback repairs that."""
+    findings = [finding for finding in result.blockers if finding.is_from(nodes_are_running)]
+    return [f"{capitalize(finding.advice.text)}." for finding in findings if finding.advice is not None]
 
 
 def _choose_remedy(context: RunContext, result: Assessment, failure: StepError) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kafkaproto.tools.connection_options import format_option
-from kafkaupgrade.facts.gate_terms import KEEP_RECORDS, STATE_FILE
+from kafkaupgrade.facts.gate_terms import STATE_FILE
 from kafkaupgrade.planning.plan_gates import format_announcements
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.verification.rejected_retentions import list_rejected_retentions
@@ -13,13 +13,13 @@ from kafkaupgrade.text import remedies
 
 
 def list_record_options(context: RunContext) -> list[str]:
-    """Return the options by which a gate keeps a known or a new loss of records from spreading."""
+    """Return the options by which a gate learns of the stored losses of records, if there are any."""
     losses = context.state.losses
     knows_losses = bool(losses.open or losses.accepted or list_rejected_retentions(context.state))
     # A dry run writes no state file.
     if not knows_losses or not context.state_file.exists():
-        return [KEEP_RECORDS]
-    return [KEEP_RECORDS, *format_option(STATE_FILE, str(context.state_file))]
+        return []
+    return list(format_option(STATE_FILE, str(context.state_file)))
 
 
 def format_repair_gate(context: RunContext, node_id: int, options: Sequence[str] = ()) -> str:

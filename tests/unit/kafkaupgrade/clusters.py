@@ -23,6 +23,7 @@ from kafkaupgrade.text.remedies import Connection
 
 CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 VOTERS = "controller.quorum.voters"
+BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
 BOOTSTRAP = ("--bootstrap-controller", "c1:9093")
 
 # The exit codes of an assessment.
@@ -55,6 +56,10 @@ class OutageSummary(NamedTuple):
 
 def format_voter_list(voter_ids):
     return ",".join(f"{voter_id}@c{voter_id}:9093" for voter_id in voter_ids)
+
+
+def format_addresses(controller_ids):
+    return ",".join(f"c{controller_id}:9093" for controller_id in controller_ids)
 
 
 def build_cluster(release="4.1", *, voters=(1, 2, 3), brokers=(), dynamic=True, level=None, listener="CONTROLLER"):
@@ -94,7 +99,7 @@ def _build_static_configs(voters, brokers, listener, *, dynamic):
             "listeners": f"{listener}://c{node_id}:9093",
         }
         if dynamic:
-            properties["controller.quorum.bootstrap.servers"] = "c1:9093"
+            properties[BOOTSTRAP_SERVERS] = format_addresses(voters)
         else:
             properties[VOTERS] = format_voter_list(voters)
         configs[node_id] = StaticConfig(current=properties, next=properties)

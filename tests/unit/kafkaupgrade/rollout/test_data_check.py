@@ -159,7 +159,7 @@ async def test_a_volume_that_has_become_full_stops_the_run_without_waiting(tmp_p
 
         ending = await cluster.apply()
         check_stopped_at_first(cluster, ending, "risk=full-disk")
-        assert ending.fields["goBackRestarts"][0]["health"].endswith("--accept-impaired")
+        assert ending.fields["goBackRestarts"][0]["health"].endswith("--accept-impaired --no-keep-records")
         assert (await cluster.apply(accept=["risk=full-disk"], **QUICK)).kind == "completed"
 
 

@@ -1,18 +1,16 @@
-"""With ``--keep-records``, a gate rejects each stop that a run would reject for the sake of the oldest records."""
+"""A gate rejects each stop that a run would reject for the sake of the oldest records."""
 
+import json
 import shlex
-from dataclasses import replace
 from functools import partial
 
 import pytest
 import trio
 
+from kafkaproto.messages import ListOffsetsRequest
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaupgrade import RolloutError, check_health, check_stop
+from kafkaupgrade import RolloutError, check_health, check_stop, wait_until_passed_async
 from kafkaupgrade.commands import kafka_upgrade
-from kafkaupgrade.inspection.wait_clock import WaitClock
-from kafkaupgrade.rollout.record_gate import read_known_state, wait_for_record_gate
-from kafkaupgrade.rollout.state.records import State
 from mockcontroller.decisions.configs import static_configs
 from tests.property.upgrades.reports import to_json
 from tests.property.upgrades.specs import TopicSpec
@@ -32,13 +30,12 @@ LEADER = 3
 """The node that leads `LED` once the first node has stopped."""
 
 
-async def run_gate(cluster, node_id=None, *, state=None, wait_s=0):
+async def run_gate(cluster, node_id=None, *, has_state=True, **options):
     """Return the JSON of ``ok-to-stop`` for this node, or else that of ``health``."""
     check = check_health if node_id is None else partial(check_stop, node_id=node_id)
-    if state is None:
-        state = read_known_state(str(cluster.state_file) if cluster.state_file.exists() else None)
-    terms = {"wait_s": wait_s, "stable_for_s": 0, "on_wait": lambda _: None}
-    return to_json(await wait_for_record_gate(check, cluster.connection, WaitClock(""), state, **terms))
+    if has_state and cluster.state_file.exists():
+        options["state_file"] = cluster.state_file
+    return to_json(await wait_until_passed_async(check, **options, **cluster.connection))
 
 
 async def list_outcomes(cluster, **options):
@@ -46,21 +43,21 @@ async def list_outcomes(cluster, **options):
     return [(await run_gate(cluster, node_id, **options))["outcome"] for node_id in (1, 2, 3, None)]
 
 
-@pytest.mark.parametrize("state", [None, State()], ids=["state file", "no state file"])
+@pytest.mark.parametrize("has_state", [True, False], ids=["state file", "no state file"])
 @virtually
-async def test_leader_cannot_be_stopped_until_its_follower_is_repaired(tmp_path, state):
+async def test_leader_cannot_be_stopped_until_its_follower_is_repaired(tmp_path, has_state):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
         trim_at_start(cluster, logs)
         await cluster.apply()
-        assert await list_outcomes(cluster, state=state) == ["passed", "passed", "blocked", "blocked"]
+        assert await list_outcomes(cluster, has_state=has_state) == ["passed", "passed", "blocked", "blocked"]
 
         began = trio.current_time()
-        (blocker,) = (await run_gate(cluster, LEADER, state=state, wait_s=600))["blockers"]
+        (blocker,) = (await run_gate(cluster, LEADER, has_state=has_state, wait_s=600))["blockers"]
         assert "Broker 2 lacks the oldest records of partition orders-0." in blocker
         assert trio.current_time() - began < 10
 
         logs.trim(FIRST, 0)
-        assert await list_outcomes(cluster, state=state) == ["passed"] * 4
+        assert await list_outcomes(cluster, has_state=has_state) == ["passed"] * 4
 
 
 @virtually
@@ -175,29 +172,94 @@ async def test_each_printed_gate_for_a_stop_obeys_the_state_file(tmp_path):
     assert len(gates) == 2
     for gate in gates:
         options = kafka_upgrade.build_parser().parse_args(shlex.split(gate)[1:])
-        assert (options.keep_records, options.state_file) == (True, str(cluster.state_file))
+        assert options.keep_records is not False
+        assert options.state_file == str(cluster.state_file)
 
 
 @virtually
-async def test_state_file_of_another_cluster_is_rejected(tmp_path):
+async def test_finding_names_a_raised_retention_and_an_override_that_passes(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        logs.trim(3, LOST)
+
+        (blocker,) = (await run_gate(cluster, FIRST))["blockers"]
+        assert "a retention that was raised" in blocker
+        assert "add --no-keep-records" in blocker
+        assert await list_outcomes(cluster, keep_records=False) == ["passed"] * 4
+
+
+@virtually
+async def test_gate_that_waits_compares_no_offsets_while_it_fails_otherwise(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, _):
+        await cluster.simulated.stop(3)
+
+        assert (await run_gate(cluster, wait_s=5))["outcome"] == "blocked"
+        assert not any(isinstance(body, ListOffsetsRequest) for _, body in cluster.requests)
+
+
+@virtually
+async def test_leader_that_moves_during_the_comparison_fails_no_gate(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        errors = [ErrorCode.NOT_LEADER_OR_FOLLOWER]
+        logs.find_error = lambda node_id, topic: errors.pop() if errors else ErrorCode.NONE
+
+        report = await run_gate(cluster)
+
+    assert (errors, report["outcome"], report["assumptions"]) == ([], "passed", [])
+
+
+async def store_accepted_loss(cluster, logs):
+    """Leave the default state file of a run that has accepted a loss, and return its path."""
+    trim_at_start(cluster, logs)
+    await cluster.apply(accept=[LOSS], **ONE_NODE)
+    return cluster.state_file.rename("kafka-upgrade-state.json")
+
+
+def assign_to_other_cluster(path):
+    path.write_text(json.dumps(json.loads(path.read_text()) | {"cluster_id": "other"}))
+
+
+@virtually
+async def test_gate_reads_the_default_state_file_only_if_that_is_this_clusters(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        path = await store_accepted_loss(cluster, logs)
+        assert await list_outcomes(cluster) == ["passed"] * 4
+
+        assign_to_other_cluster(path)
+        assert await list_outcomes(cluster) == ["passed", "passed", "blocked", "blocked"]
+
+
+@virtually
+async def test_given_state_file_of_another_cluster_is_rejected(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        path = await store_accepted_loss(cluster, logs)
+        assign_to_other_cluster(path)
+
         with pytest.raises(RolloutError, match="--state-file is for cluster other, not"):
-            await run_gate(cluster, LEADER, state=replace(State(), cluster_id="other"))
+            await run_gate(cluster, LEADER, state_file=path)
+
+
+@virtually
+async def test_invalid_default_state_file_is_reported_and_fails_no_gate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "kafka-upgrade-state.json").touch()
+    async with serve_logs(tmp_path, LED) as (cluster, _):
+        report = await run_gate(cluster)
+
+    assert report["outcome"] == "passed"
+    assert "kafka-upgrade-state.json is invalid" in str(report["assumptions"])
 
 
 @pytest.mark.parametrize(
-    ("options", "message"),
-    [
-        (["--state-file", "empty.json"], "--state-file needs --keep-records"),
-        (["--keep-records", "--state-file", "missing.json"], "--state-file missing.json: no such file"),
-        (["--keep-records", "--state-file", "empty.json"], "--state-file empty.json is invalid"),
-    ],
+    ("path", "message"),
+    [("missing.json", "--state-file missing.json: no such file"), ("empty.json", "--state-file empty.json is invalid")],
 )
-def test_unusable_state_file_is_an_error(tmp_path, monkeypatch, capsys, options, message):
+def test_unusable_state_file_is_an_error(tmp_path, monkeypatch, capsys, path, message):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "empty.json").touch()
 
     with pytest.raises(SystemExit, match="2"):
-        kafka_upgrade.main(["ok-to-stop", "--bootstrap-controller", "127.0.0.1:1", "--node-id", "1", *options])
+        kafka_upgrade.main(["health", "--bootstrap-controller", "127.0.0.1:1", "--state-file", path])
 
     assert message in capsys.readouterr().err

@@ -6,18 +6,23 @@ import pytest
 
 from kafkaupgrade import Goal, RolloutError, Unknown
 from kafkaupgrade.facts.cluster import Gap
+from kafkaupgrade.rendering.finding_items import list_not_checked
 from tests.unit.kafkaupgrade.clusters import (
+    BOOTSTRAP_SERVERS,
     Topic,
     build_cluster,
     build_static_cluster,
     change_controller,
     configure,
+    edit_file,
+    plan,
     with_topic_configs,
     with_topics,
 )
 
 COMBINED = build_cluster("3.9", brokers=(1, 2, 3))
 OLD_COMBINED = build_cluster("3.7", brokers=(1, 2, 3), dynamic=False)
+NEW_LISTENER = {"listeners": "CONTROLLER://c2:9093,PLAINTEXT://c2:9094"}
 FACTS_BY_ACCEPTANCE = {
     "incomplete": replace(COMBINED, gaps=(Gap("some records", Unknown("their type is unknown")),)),
     "quorum": build_cluster("3.9", voters=(1,)),
@@ -26,6 +31,7 @@ FACTS_BY_ACCEPTANCE = {
     "edit=segment.bytes": with_topic_configs(COMBINED, a={"segment.bytes": "100"}),
     "edit=log.segment.bytes": configure(COMBINED, 2, {"log.segment.bytes": "100"}),
     "risk=unclean-election": with_topic_configs(OLD_COMBINED, a={"unclean.leader.election.enable": "true"}),
+    "risk=nodes_can_find_next_leader": configure(build_cluster("3.9", brokers=(4,)), 4, {BOOTSTRAP_SERVERS: "c1:9093"}),
     "risk=shutdown_is_controlled": configure(COMBINED, 2, {"controlled.shutdown.enable": "false"}),
 }
 
@@ -49,6 +55,54 @@ def test_only_the_printed_acceptance_lets_a_run_begin(cluster, value):
     assert refusal.fields["accept"] == [value]
     assert refusal.fields["goOn"].endswith(f"--accept {value}")
     assert cluster.apply(accept=[value]).kind == "held"
+
+
+def test_restart_that_adds_a_listener_needs_only_its_own_acceptance(cluster):
+    cluster.facts = edit_file(COMBINED, 2, NEW_LISTENER)
+    cluster.show_processes()
+    value = "risk=files_keep_directories_and_listeners"
+
+    refusal = cluster.apply(Goal(restart_all=True))
+
+    assert_refused(cluster, refusal, "Only the restart can show")
+    assert refusal.fields["accept"] == [value]
+    (gap,) = list_not_checked(plan(cluster.facts, None, restart_all=True))
+    assert ("restart of its own" in gap, f"--accept {value}" in gap) == (False, True)
+    assert cluster.apply(Goal(restart_all=True), accept=[value]).kind == "completed"
+
+
+def test_acceptance_of_a_new_listener_covers_no_other_gap(cluster):
+    cluster.facts = edit_file(FACTS_BY_ACCEPTANCE["incomplete"], 2, NEW_LISTENER)
+    cluster.show_processes()
+
+    refusal = cluster.apply(Goal(restart_all=True), accept=["risk=files_keep_directories_and_listeners"])
+
+    assert refusal.fields["accept"] == ["incomplete"]
+    assert cluster.apply(Goal(restart_all=True), accept=["incomplete"]).kind == "completed"
+
+
+def test_upgrade_still_asks_for_a_separate_restart_to_add_a_listener(cluster):
+    cluster.facts = edit_file(COMBINED, 2, NEW_LISTENER)
+
+    assert cluster.apply().fields["accept"] == ["incomplete"]
+    assert "restart of its own" in list_not_checked(plan(cluster.facts))[0]
+
+
+def test_leader_is_not_stopped_if_a_list_turns_out_stale_during_the_run(cluster):
+    cluster.facts = build_cluster("4.1", brokers=(4,))
+
+    def reveal_list(event):
+        if event.kind == "gate" and event.node_id == 1:
+            cluster.facts = configure(cluster.facts, 4, {BOOTSTRAP_SERVERS: "c1:9093"})
+
+    cluster.on_event = reveal_list
+    ending = cluster.apply()
+
+    assert (ending.kind, cluster.restarted_ids) == ("failed", [2, 3])
+    assert f"Set {BOOTSTRAP_SERVERS}=c1:9093,c2:9093,c3:9093 on those nodes" in ending.fields["goOn"]
+    assert ending.fields["accept"] == ["risk=nodes_can_find_next_leader"]
+    assert ending.fields["goOn"].endswith("--replan --accept risk=nodes_can_find_next_leader")
+    assert cluster.apply(accept=ending.fields["accept"], replan=True).kind == "held"
 
 
 def test_the_outage_of_many_topics_is_accepted_by_its_digest(cluster):

@@ -16,10 +16,11 @@ from tests.unit.kafkaupgrade.clusters import build_cluster, configure
 
 GATE = """#!/bin/sh
 case "$*" in *--release-version*) exit "${HAS_OLD_RELEASE:-1}" ;; esac
+case "$*" in *--only-levels*) echo "$*" >>level-checks; exit "${LEVEL_STATUS:-0}" ;; esac
 node=$(echo "$*" | sed -n 's/.*--node-id \\([0-9]*\\).*/\\1/p')
 line="$1 ${node:-all}"
 case "$*" in *" --wait 0") ;; *) echo "$line" >>log ;; esac
-case "$*" in *"--keep-records --state-file "*) [ "$line" != "${DAMAGING:-}" ] || exit 1 ;; esac
+case "$*" in *--no-keep-records*) ;; *) [ "$line" != "${DAMAGING:-}" ] || exit 1 ;; esac
 [ "$line" != "${FAILING:-}" ] || exit "${GATE_STATUS:-1}"
 """
 COMMAND = """#!/bin/sh
@@ -104,6 +105,27 @@ def test_a_node_that_is_down_starts_first_and_a_skipped_one_not_at_all(roll_back
     assert steps == ["restart 2", "ok-to-stop 3", "restart 3", "health 3", "health 2"]
 
 
+@pytest.mark.parametrize("down", ["", "2"])
+def test_no_node_restarts_once_the_old_release_lacks_a_finalized_level(cluster, roll_back, down):
+    result, steps = roll_back("4.1.1", LEVEL_STATUS="1", DOWN=down)
+
+    assert (result.returncode, steps, cluster.state_file.exists()) == (1, [], True)
+    assert (
+        result.stderr == "The rollback has stopped, since the old binaries would not start. Its state file is kept.\n"
+    )
+    assert "--only-levels 4.1 " in Path("level-checks").read_text()
+    assert roll_back("4.1.1")[1] == STEPS
+
+
+@pytest.mark.parametrize("status", ["2", "3"])
+def test_unreadable_levels_keep_no_node_down_and_are_read_again_after_its_start(roll_back, status):
+    result, steps = roll_back("4.1.1", LEVEL_STATUS=status, DOWN="2")
+
+    assert (result.returncode, steps[0]) == (0, "restart 2")
+    assert "Not verified: that the old binaries support the finalized levels." in result.stdout
+    assert [line.rpartition(" ")[2] for line in Path("level-checks").read_text().splitlines()] == ["0", "600"]
+
+
 def test_it_stops_if_the_release_cannot_be_checked(roll_back):
     assert "could not be checked" in roll_back("4.1.1", HAS_OLD_RELEASE="2")[0].stderr
 
@@ -177,6 +199,10 @@ def test_gate_that_fails_for_another_reason_keeps_its_exit_code_and_gets_no_over
     result, _ = roll_back_brokers(FAILING="ok-to-stop 3", GATE_STATUS="3")
 
     assert (result.returncode, "ACCEPT_DATA_LOSS" in result.stderr) == (3, False)
+
+
+def test_known_loss_fails_no_check_after_a_restart(roll_back_brokers):
+    assert roll_back_brokers(DAMAGING="health 3")[0].returncode == 0
 
 
 def test_loss_keeps_no_node_down(roll_back_brokers):

@@ -1,4 +1,4 @@
-"""``--keep-records`` of the gates, by which the rollback script and a repair by hand obey what a run would.
+"""Compares the replicas for a gate, so that the rollback script and a restart by hand obey what a run would.
 
 The gate repeats a run's comparison of first offsets. A state file adds what the cluster cannot show: which losses were
 accepted, which have spread since a run found them, and which broker has a retention that a run has rejected.
@@ -6,33 +6,20 @@ accepted, which have spread since a run found them, and which broker has a reten
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
-from contextlib import aclosing
-from dataclasses import replace
-from pathlib import Path
-from typing import Any
+from collections.abc import Collection, Iterator, Sequence
 
 import trio
 
 from kafkaproto.client import ClientError
-from kafkaupgrade.assessment import Assessment
-from kafkaupgrade.checks.findings import Finding, Rule, Severity
-from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.gate_terms import KEEP_RECORDS, STATE_FILE
-from kafkaupgrade.facts.outcome import Outcome
+from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, Severity
+from kafkaupgrade.facts.gate_terms import NO_KEEP_RECORDS
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
-from kafkaupgrade.inspection.wait_clock import WaitClock
-from kafkaupgrade.inspection.waiting import repeat_for_gate
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState, read_partitions
 from kafkaupgrade.rollout.cluster.replica_logs import LEADER_HAS_MOVED
-from kafkaupgrade.rollout.errors import RolloutError
-from kafkaupgrade.rollout.state.journal import Journal
 from kafkaupgrade.rollout.state.records import State
-from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
 from kafkaupgrade.rollout.verification.concurrency import run_for_each
 from kafkaupgrade.rollout.verification.config_comparison import record_settings
 from kafkaupgrade.rollout.verification.first_offsets import Comparison, FirstOffsets, Trim
@@ -46,60 +33,22 @@ _RULE = "records_are_kept"
 _REASON = "Once a broker that lacks old records leads, the other replicas delete those records too."
 _SOURCE = "measured on 3.9.1 to 4.4.0"
 _FIRST_OFFSETS = "the first offsets"
+_OVERRIDE = f"If you do not need those records, add {NO_KEEP_RECORDS}"
 _REPAIR = Advice.of(
     "repair the replicas at once, since Kafka itself can elect that broker: see "
-    "docs/reference/verification.md#repair-the-replica"
+    "docs/reference/verification.md#repair-the-replica. One possible cause is a retention that was raised after this "
+    f"broker had applied the shorter one. {_OVERRIDE}"
 )
-_RESCUE = Advice.of(f"copy those segments first, and then go on without {KEEP_RECORDS}")
+_RESCUE = Advice.of(f"copy those segments first, and then go on with {NO_KEEP_RECORDS}")
 
 
-def read_known_state(path: str | None) -> State:
-    """Return what the runs of a rollout have stored, or an empty state without a path. Raises ``RolloutError``."""
-    if path is None:
-        return State()
-    # To a run, a missing file is a new rollout. Here it would hide each known loss.
-    if not Path(path).exists():
-        raise RolloutError(f"{STATE_FILE} {path}: no such file")
-    return Journal.open(Path(path), RECORD_TYPES, is_dry_run=True).state
+def build_result(situation: Situation, findings: Sequence[Finding]) -> RuleResult:
+    """Return these findings as the result of a rule, which reports show like any other."""
+    return Rule(_RULE, _REASON, _SOURCE, lambda _: findings).apply(situation)
 
 
-async def wait_for_record_gate(
-    check: Callable[[ClusterFacts], Assessment],
-    options: Mapping[str, Any],
-    clock: WaitClock,
-    state: State,
-    **terms: Any,
-) -> Assessment:
-    """Do the work of `wait_for_gate`, and compare the replicas in each round that passes otherwise.
-
-    Raises ``RolloutError`` too, if the state is that of another cluster.
-    """
-    inputs = Inputs(**options)
-    findings: list[Finding] | None = None
-
-    async def inspect() -> ClusterFacts:
-        nonlocal findings
-        facts = await access.inspect_for_gate()
-        if state.cluster_id is not None and isinstance(facts.cluster_id, str) and facts.cluster_id != state.cluster_id:
-            raise RolloutError(f"{STATE_FILE} is for cluster {state.cluster_id}, not {facts.cluster_id}")
-        assessment = check(facts)
-        is_passed = assessment.outcome is Outcome.PASSED
-        findings = await _RecordComparison(access, assessment.situation, state).list_findings() if is_passed else None
-        return facts
-
-    def check_with_records(facts: ClusterFacts) -> Assessment:
-        assessment = check(facts)
-        if findings is None:
-            return assessment
-        result = Rule(_RULE, _REASON, _SOURCE, lambda _: findings or ()).apply(assessment.situation)
-        return replace(assessment, results=(*assessment.results, result))
-
-    async with aclosing(ClusterAccess(inputs, cluster_id=None, approval=None)) as access:
-        return await repeat_for_gate(inspect, check_with_records, clock, **terms)
-
-
-class _RecordComparison:
-    """One round. ``ok-to-stop`` judges the brokers that the stop could elect, and ``health`` judges all."""
+class RecordComparison:
+    """One round of a gate. ``ok-to-stop`` judges the brokers that the stop could elect, and ``health`` judges all."""
 
     def __init__(self, access: ClusterAccess, situation: Situation, state: State) -> None:
         self._access = access
@@ -220,7 +169,7 @@ class _RecordComparison:
             return []
         changes = " ".join(dict.fromkeys(harm.text for harm in harms))
         text = f"Broker {node_id} still has the configs that a run has rejected. {changes}"
-        advice = Advice.of(f"restore its configs, and restart broker {node_id} first")
+        advice = Advice.of(f"restore its configs, and restart broker {node_id} first. {_OVERRIDE}")
         text = f"{text} {self._describe_election(node_id)}"
         return [Finding(Severity.HAZARD, text, advice, node_ids=(node_id,), is_lasting=True)]
 
