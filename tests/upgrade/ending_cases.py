@@ -86,6 +86,21 @@ def check_rollback_after_loss(cluster, *, roles):
     _check_records(cluster.list_running(BROKER), topics)
 
 
+def check_rollback_after_finalizing(cluster):
+    """The script restarts no node once ``kafka-features`` has finalized the upgrade."""
+    cluster.boot(_OLD, NODES)
+    with ApplyProcess(cluster, add_connection(cluster, _UPGRADE)) as run:
+        *_, ending = run.iter_events(partial(restart_as_planned, cluster))
+        assert ending["event"] == "held", ending
+        cluster.probe.wait_for_voters()
+        result = cluster.shell.run_features(f"upgrade --release-version {NEWEST_RELEASE}")
+        assert result.returncode == 0, result.stdout + result.stderr
+
+        assert run.roll_back(VERSIONS[_OLD], lambda planned: pytest.fail(f"COMMAND has run: {planned}"), 0) == 1
+    assert f"Kafka {_OLD} exits on the finalized" in (cluster.directory / ROLLBACK_LOG).read_text()
+    assert all(node.alive for node in cluster.nodes.values())
+
+
 def check_election_after_loss(cluster):
     """The printed election moves the intact partitions of a broker, and none whose loss was accepted."""
     topics = boot_with_records(cluster, _OLD, _KEPT, roles=_TWO_BROKERS)
@@ -189,6 +204,7 @@ def check_headings(cluster, *, metadata_version=None):
 
 ENDING_CHECKS = {
     "ending-rollback-two-brokers": partial(check_rollback_after_loss, roles=_TWO_BROKERS),
+    "ending-rollback-finalized": check_rollback_after_finalizing,
     "ending-rollback-combined": partial(check_rollback_after_loss, roles=NODES),
     "ending-election": check_election_after_loss,
     "ending-raised-retention": check_raised_retention,

@@ -28,6 +28,7 @@ from .own_check_cases import OWN_CHECKS
 from .peer_cases import PEER_CHECKS
 from .placement_cases import PLACEMENT_CHECKS
 from .random_clusters import make_random_cases
+from .replacement_cases import REPLACEMENT_CHECKS
 from .reports import REPORT_CHECKS
 from .rollouts import ROLLOUT_CHECKS
 from .sabotage import SABOTAGE_CHECKS
@@ -64,6 +65,7 @@ def list_checks(seed, random_count):
         | EFFECTIVE_CHECKS
         | PLACEMENT_CHECKS
         | VOTER_CHECKS
+        | REPLACEMENT_CHECKS
         | random_cases
         | CASES
         | HAZARD_CHECKS

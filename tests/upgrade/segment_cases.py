@@ -14,7 +14,8 @@ import confluent_kafka
 from kafkaupgrade.inspection.list_offsets import LATEST
 from tests.releases import NEWEST_RELEASE
 
-from .node import MIN_ISR
+from .node import BROKER, COMBINED, MIN_ISR
+from .planner import ask_to_stop, request_report
 from .polling import TIMEOUT_S, eventually
 from .segments import (
     NODES,
@@ -168,12 +169,64 @@ def check_healthy_roll(cluster, *, release, goal, check_interval_ms=None):
         assert {topics[topic][0] for topic in ahead_topics} >= {"time", "old", "size"}
 
 
+def check_default_gates(cluster):
+    """Without any option, the gates block the stop that would elect a follower which has lost its oldest segments."""
+    topics = boot_with_records(cluster, NEWEST_RELEASE, roles={1: COMBINED, 2: BROKER}, config={MIN_ISR: "1"})
+    lose_old_segments(
+        cluster, {"nodeId": 2, "release": None, "properties": {}, "dropVoters": [], "minimumVersion": None}
+    )
+    cluster.nodes[2].wait_until_ready()
+    assert request_report(cluster, "health", "--no-keep-records", "--wait", str(TIMEOUT_S))["outcome"] == "passed"
+
+    stop_options = ("--require-healthy", "--accept-unavoidable")
+    for report in (request_report(cluster, "health"), ask_to_stop(cluster, *stop_options, node_id=1)):
+        (blocker,) = report["blockers"]
+        assert blocker.startswith("Broker 2 lacks the oldest records of partitions orders1-0, orders2-0."), blocker
+    assert ask_to_stop(cluster, *stop_options, "--no-keep-records", node_id=1)["outcome"] == "passed"
+    assert ask_to_stop(cluster, *stop_options, node_id=2)["outcome"] == "passed"
+    assert read_offsets(cluster.nodes[1], topics) == dict.fromkeys(topics, 0)
+
+
+def check_healthy_gates(cluster):
+    """Each of 50 gates compares all replicas and passes, while retention and compaction delete segments."""
+    cluster.settings |= {"log.initial.task.delay.ms": "0", "log.cleaner.backoff.ms": "1000"}
+    # The brokers check their retention at different times, so that followers are ahead of their leaders.
+    settings = {node_id: {"log.retention.check.interval.ms": str(node_id**2 * 1000)} for node_id in NODES}
+    cluster.boot(NEWEST_RELEASE, NODES, settings=settings)
+    topics = {f"{kind}{replicas[0]}": (kind, replicas) for kind in _KINDS for replicas in ROTATIONS}
+    for topic, (kind, replicas) in topics.items():
+        cluster.topics.create_empty(topic, SMALL_SEGMENTS | _KINDS[kind], replicas)
+    purged = [topic for topic in topics if topic.startswith("purged")]
+    sources = [(), ("--bootstrap-server", cluster.broker_addresses)]
+    ahead_kinds = set()
+
+    with _writing(cluster, topics):
+        eventually(lambda: min(read_offsets(cluster.nodes[1], topics, LATEST).values()) > 350, "segments have rolled")
+        for number in range(50):
+            _delete_records(cluster, dict.fromkeys(purged, confluent_kafka.OFFSET_END))
+            offsets = {node_id: read_offsets(node, topics) for node_id, node in cluster.nodes.items()}
+            for topic, (kind, replicas) in topics.items():
+                if offsets[1][topic] > offsets[replicas[0]][topic]:
+                    ahead_kinds.add(kind)
+            source = sources[number // 2 % 2]
+            if number % 2:
+                report = ask_to_stop(cluster, "--require-healthy", *source, node_id=1 + number % 3)
+            else:
+                report = request_report(cluster, "health", *source)
+            assert (report["outcome"], report["assumptions"]) == ("passed", []), report
+            assert "records_are_kept" in [rule["name"] for rule in report["rules"]]
+    assert ahead_kinds >= {"time", "old", "size"}
+    assert "Log cleaner thread" in "".join(path.read_text() for path in cluster.nodes[1].folder.glob("*.log"))
+
+
 _UPGRADE = ("--release-version", NEWEST_RELEASE)
 SEGMENT_CHECKS = {
     "segments-lost": partial(check_lost_segments, release=NEWEST_RELEASE),
     "segments-lost-compacted": partial(check_lost_segments, release="4.2", config={"cleanup.policy": "compact"}),
     "segments-lost-after-deletion": partial(check_lost_segments, release="3.9", deleted_count=150),
     "segments-elected-first": check_elected_first,
+    "segments-gates-lost": check_default_gates,
+    "segments-gates-healthy": check_healthy_gates,
     "segments-healthy-default": partial(check_healthy_roll, release=NEWEST_RELEASE, goal=("--restart-all",)),
     "segments-healthy-upgrade": partial(check_healthy_roll, release="3.9", goal=_UPGRADE, check_interval_ms=2000),
     "segments-healthy-3.7": partial(check_healthy_roll, release="3.7", goal=("--restart-all",), check_interval_ms=5000),
