@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown
-from kafkaupgrade.checks.rules.quorum import count_majority
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.advice import Advice

@@ -9,7 +9,7 @@ from typing import Any, NamedTuple
 
 import trio
 
-from kafkaproto.client import ClientConfig
+from kafkaproto.client import ClientConfig, fetch_activity
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, NotReadyError
@@ -153,7 +153,7 @@ class ClusterInspector:
             if liveness.LEADER_CHANGE not in facts.gaps:
                 break
             # A node looks dead until it has found the new leader.
-            await trio.sleep(liveness.WATCH_S)
+            await trio.sleep(fetch_activity.WATCH_S)
             facts = await self._observe()
         if self._inputs.coordinator_ids:
             facts = await add_coordinators(facts, self._get_broker_discovery(facts), self._inputs.coordinator_ids)

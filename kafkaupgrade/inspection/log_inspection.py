@@ -8,6 +8,7 @@ from dataclasses import replace
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClusterIdError
+from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.node_probe import parse_voters
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo
@@ -24,7 +25,7 @@ from kafkaupgrade.inspection import file_facts
 from kafkaupgrade.inspection.command_options import add_connection, choose_registered_addresses, list_matching_addresses
 from kafkaupgrade.inspection.config_history import add_config_history
 from kafkaupgrade.inspection.inspection_state import InspectionState
-from kafkaupgrade.inspection.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
+from kafkaupgrade.inspection.liveness import LEADER_CHANGE
 from kafkaupgrade.inspection.log_directories import add_directories, select_online_replicas
 from kafkaupgrade.inspection.log_facts import describe_log, supply_levels
 from kafkaupgrade.inspection.log_history import LogHistory

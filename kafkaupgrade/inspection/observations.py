@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from kafkaproto.client.fetch_activity import FetchActivity
 from kafkaproto.client.node_probe import Probe
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import METADATA_VERSION
@@ -16,7 +17,6 @@ from kafkaupgrade.facts.image_facts import build_controller
 from kafkaupgrade.facts.node_settings import has_controller_role
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.inspection.liveness import FetchActivity
 from kafkaupgrade.text.wording import format_names
 
 NEEDS_DESCRIBE = Unknown("that needs DESCRIBE permission on the cluster")

@@ -15,6 +15,7 @@ import trio
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError
+from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.node_probe import parse_voters
 from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.views import Node, NodeApiVersions
@@ -32,7 +33,7 @@ from kafkaupgrade.inspection.command_options import add_connection
 from kafkaupgrade.inspection.confluent_server import UNSUPPORTED_REASON, is_confluent_server
 from kafkaupgrade.inspection.inspection_state import InspectionState
 from kafkaupgrade.inspection.level_evidence import add_proven_levels, request_dry_run
-from kafkaupgrade.inspection.liveness import LEADER_CHANGE, FetchActivity, watch_fetches
+from kafkaupgrade.inspection.liveness import LEADER_CHANGE
 from kafkaupgrade.inspection.observations import (
     NEEDS_DESCRIBE,
     Responses,

@@ -23,10 +23,9 @@ from kafkaproto.client.raft_fetch import read_leader
 from kafkaproto.client.views import Node, NodeApiVersions
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import ConfigSource
-from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaproto.kraft.metadata.quorum import Voter, count_majority
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.protocol.releases import KRAFT_VERSION
-from kafkaupgrade.checks.rules.quorum import count_majority
 from kafkaupgrade.facts.cluster import Gap, Quorum
 from kafkaupgrade.facts.node_settings import read_bootstrap_servers
 from kafkaupgrade.facts.unknown import Unknown

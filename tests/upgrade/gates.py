@@ -10,8 +10,8 @@ import threading
 import time
 from functools import partial
 
+from kafkaproto.client.fetch_activity import DETECTION_S
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaupgrade.inspection.liveness import DETECTION_S
 
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS
 from .outages import has_quorum_outage, list_topics

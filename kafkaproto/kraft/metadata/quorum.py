@@ -6,7 +6,7 @@ Raft acts on the latest VotersRecord in the log, whether it is committed or not.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import ClassVar, NamedTuple
 
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
@@ -56,6 +56,11 @@ class Voter(NamedTuple):
             endpoints=[Endpoint(name=name, host=host, port=port) for name, host, port in self.endpoints],
             kraft_version_feature=KRaftVersionFeature(min_supported_version=lowest, max_supported_version=highest),
         )
+
+
+def count_majority(voter_ids: Collection[int]) -> int:
+    """Return the number of votes that a leader needs. Voters that are down or gone count until they are removed."""
+    return len(voter_ids) // 2 + 1
 
 
 class QuorumState(PlainSection):

@@ -15,9 +15,10 @@ from typing import NamedTuple
 from kafkaproto.config.node_listeners import LISTENERS
 from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
+from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
-from kafkaupgrade.checks.rules.quorum import count_majority, is_voting
+from kafkaupgrade.checks.rules.quorum import is_voting
 from kafkaupgrade.checks.voter_directories import compare_directory_ids
 from kafkaupgrade.facts.cluster import Properties, StoredIdentity
 from kafkaupgrade.facts.members import Member

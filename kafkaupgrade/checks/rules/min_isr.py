@@ -1,7 +1,6 @@
-"""Predicts what enabling eligible leader replicas (KIP-966) does to min.insync.replicas, and how to preserve it.
+"""Decides how a plan preserves min.insync.replicas when it enables eligible leader replicas (KIP-966).
 
-Kafka deletes each broker's dynamic value. If there is no cluster-wide value, Kafka sets it to the active controller's
-static value, which then overrides the brokers' static values. A topic's own value is not affected.
+``kafkaproto.kraft.controller_rules.min_isr`` predicts what Kafka does to the value.
 
 ``kafkaupgrade`` defines the terms *situation* and *member*. A member's ``config.current`` is what it runs
 with, and ``config.next`` what it starts with next.
@@ -11,10 +10,11 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from typing import NamedTuple
 
 from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, BrokerValues, MinIsrChange, Value, predict_min_isr
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaupgrade.checks.availability import find_dynamic_min_isr
@@ -24,11 +24,6 @@ from kafkaupgrade.facts.node_settings import read_min_isr
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.wording import format_names
-
-_UNKNOWN = "unknown"
-
-_Value = int | str
-"""A value of min.insync.replicas, or `_UNKNOWN`."""
 
 
 class MinIsr(NamedTuple):
@@ -62,69 +57,48 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     if not situation.broker_members:
         return MinIsr()
 
-    cluster_wide = find_dynamic_min_isr(situation.facts, ALL_BROKERS.name)
-    brokers_by_value = _group_brokers_by_value(situation, cluster_wide)
+    brokers = {
+        member.node_id: BrokerValues(_find_dynamic_value(situation, str(member.node_id)), _find_static_value(member))
+        for member in situation.broker_members
+    }
     # Any voter may be the active controller when the feature is enabled.
-    possible_results = {_find_effective_value(member, cluster_wide) for member in situation.voting_members}
-    common_value = next(iter(brokers_by_value)) if len(brokers_by_value) == 1 else None
-    if isinstance(common_value, int) and possible_results == {common_value}:
+    leader_values = map(_find_static_value, situation.voting_members)
+    change = predict_min_isr(brokers, _find_dynamic_value(situation, ALL_BROKERS.name), leader_values)
+    common_value = change.common_value
+    if common_value is not None and change.results == {common_value}:
         return MinIsr()
 
-    warning = _describe_change(brokers_by_value, possible_results, is_cluster_wide=isinstance(cluster_wide, int))
-    overriding_ids = _list_brokers_with_dynamic_value(situation)
-    if overriding_ids:
-        warning += f" It deletes the dynamic value of {format_names('broker', overriding_ids)}."
-    if isinstance(common_value, int):
+    warning = _describe_change(change)
+    if change.overriding_ids:
+        warning += f" It deletes the dynamic value of {format_names('broker', change.overriding_ids)}."
+    if common_value is not None:
         return MinIsr(pin=common_value, warning=f"{warning} The plan first sets {common_value} cluster-wide.")
 
-    if _UNKNOWN in brokers_by_value:
+    if UNKNOWN in change.brokers_by_value:
         remedy = "set it cluster-wide, or pass the --server-properties that those brokers run with"
     else:
         remedy = "give all brokers the same value"
     return MinIsr(safe=False, warning=f"{warning} The plan leaves this feature out; to include it, {remedy}.")
 
 
-def _group_brokers_by_value(situation: Situation, cluster_wide: int | Unknown | None) -> dict[_Value, list[int]]:
-    """Return the ids of the brokers, grouped by the value that they apply now."""
-    brokers_by_value: dict[_Value, list[int]] = {}
-    for member in situation.broker_members:
-        dynamic_value = find_dynamic_min_isr(situation.facts, str(member.node_id))
-        if dynamic_value is None:
-            dynamic_value = cluster_wide
-        value = _find_effective_value(member, dynamic_value)
-        brokers_by_value.setdefault(value, []).append(member.node_id)
-    return brokers_by_value
+def _find_dynamic_value(situation: Situation, owner_name: str) -> Value | None:
+    value = find_dynamic_min_isr(situation.facts, owner_name)
+    return UNKNOWN if isinstance(value, Unknown) else value
 
 
-def _list_brokers_with_dynamic_value(situation: Situation) -> list[int]:
-    return [
-        member.node_id
-        for member in situation.broker_members
-        if isinstance(find_dynamic_min_isr(situation.facts, str(member.node_id)), int)
-    ]
-
-
-def _find_effective_value(member: Member, dynamic_value: int | Unknown | None) -> _Value:
-    """Return the dynamic value if one is set, and otherwise the node's static value."""
-    if isinstance(dynamic_value, Unknown):
-        return _UNKNOWN
-    if dynamic_value is not None:
-        return dynamic_value
-
+def _find_static_value(member: Member) -> Value:
     static_value = read_min_isr(member.config.next)
     # If the file has changed, the value depends on whether the node restarts.
     if isinstance(static_value, Unknown) or static_value != read_min_isr(member.config.current):
-        return _UNKNOWN
+        return UNKNOWN
     return static_value
 
 
-def _describe_change(
-    brokers_by_value: Mapping[_Value, list[int]], possible_results: set[_Value], *, is_cluster_wide: bool
-) -> str:
-    source = "the cluster-wide value" if is_cluster_wide else "the active controller's static value"
-    new_values = " or ".join(sorted(map(str, possible_results))) or _UNKNOWN
+def _describe_change(change: MinIsrChange) -> str:
+    source = "the cluster-wide value" if change.is_cluster_wide else "the active controller's static value"
+    new_values = " or ".join(sorted(map(str, change.results))) or UNKNOWN
     old_values = "; ".join(
-        f"{value} on {format_names('broker', node_ids)}" for value, node_ids in brokers_by_value.items()
+        f"{value} on {format_names('broker', node_ids)}" for value, node_ids in change.brokers_by_value.items()
     )
     return (
         f"Enabling {ELIGIBLE_LEADER_REPLICAS_VERSION} permanently replaces "

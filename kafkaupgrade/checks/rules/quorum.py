@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.constants import STATIC_VOTERS
-from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaproto.kraft.metadata.quorum import Voter, count_majority
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaupgrade.checks.findings import (
     Finding,
@@ -43,11 +43,6 @@ class _Election(NamedTuple):
     candidate_id: int | None
     """The id of the candidate, or ``None`` if the election is not about a particular candidate."""
     voter_ids: frozenset[int]
-
-
-def count_majority(voter_ids: Collection[int]) -> int:
-    """Return the number of votes that a leader needs. Voters that are down or gone count until they are removed."""
-    return len(voter_ids) // 2 + 1
 
 
 def are_indispensable(situation: Situation, node_ids: Collection[int]) -> bool:

@@ -13,9 +13,9 @@ from itertools import chain
 
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
+from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, rule, warn_of_unknown
-from kafkaupgrade.checks.rules.quorum import count_majority
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import is_same_address, read_voter_list
 from kafkaupgrade.facts.situation import Situation

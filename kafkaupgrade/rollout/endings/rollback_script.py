@@ -16,10 +16,10 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
+from kafkaproto.client.fetch_activity import WATCH_S
 from kafkaproto.records.files import write_atomically
 from kafkaproto.tools.runner import visible
 from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S, NO_KEEP_RECORDS, ONLY_LEVELS, STATE_FILE
-from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback

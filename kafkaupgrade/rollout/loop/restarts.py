@@ -10,10 +10,10 @@ from functools import partial
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.client.fetch_activity import DETECTION_S
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.processes import ProcessIdentity
-from kafkaupgrade.inspection.liveness import DETECTION_S
 from kafkaupgrade.planning.batches import add_batch
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.actions import Action, Hold, name_start_permit

@@ -11,6 +11,7 @@ from functools import partial
 import trio
 
 from kafkaproto.client.errors import AdminError, ClientError, ClusterIdError
+from kafkaproto.client.fetch_activity import WATCH_S
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -18,7 +19,6 @@ from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.inspection import waiting
-from kafkaupgrade.inspection.liveness import WATCH_S
 from kafkaupgrade.rollout.actions import SNAPSHOTS_PERMIT, Action, Hold
 from kafkaupgrade.rollout.approval.approvals import list_unfinished_goals
 from kafkaupgrade.rollout.cluster import admin_steps

@@ -9,8 +9,8 @@ from enum import StrEnum
 
 import trio
 
+from kafkaproto.client.fetch_activity import DETECTION_S
 from kafkaupgrade import Event, EventKind, Goal
-from kafkaupgrade.inspection.liveness import DETECTION_S
 from kafkaupgrade.rollout.state.state_file import read_state
 from tests.property.upgrades.generator import generate_healthy_cluster
 from tests.property.upgrades.kills import Killer

@@ -8,9 +8,9 @@ from unittest import mock
 
 import trio
 
+from kafkaproto.client.fetch_activity import DETECTION_S
 from kafkaupgrade import Event, EventKind
 from kafkaupgrade.inspection.live import ClusterInspector
-from kafkaupgrade.inspection.liveness import DETECTION_S
 from tests.property.upgrades.defects import DefectHistory
 from tests.property.upgrades.hosts import Hosts
 from tests.property.upgrades.observer import list_unsupported_levels

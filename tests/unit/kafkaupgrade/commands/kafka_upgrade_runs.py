@@ -33,7 +33,7 @@ class JsonResult(NamedTuple):
 
 def shorten_waits(monkeypatch):
     """Shorten the planner's waits for fetches, controllers and a leader."""
-    monkeypatch.setattr("kafkaupgrade.inspection.liveness.WATCH_S", 0.05)
+    monkeypatch.setattr("kafkaproto.client.fetch_activity.WATCH_S", 0.05)
     monkeypatch.setattr("kafkaupgrade.inspection.live._CONTROLLER_WAIT_S", 0)
     monkeypatch.setattr("kafkaupgrade.inspection.waiting.ROUND_PAUSE_S", 0)
     monkeypatch.setattr("kafkaupgrade.facts.gate_terms.LEADER_WAIT_S", 2)

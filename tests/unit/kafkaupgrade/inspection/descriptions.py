@@ -3,12 +3,12 @@
 import uuid
 
 from kafkaproto.client import Address
+from kafkaproto.client.fetch_activity import FetchActivity
 from kafkaproto.client.node_probe import Probe
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade.facts.members import find_release_ranges
-from kafkaupgrade.inspection.liveness import FetchActivity
 from tests.unit.client.scripted_cluster import ALL_VERSIONS, EPOCH, LEADER_ID, NOW_MS
 
 START_MS = NOW_MS - 500

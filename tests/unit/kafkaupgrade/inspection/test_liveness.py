@@ -9,8 +9,8 @@ from unittest.mock import AsyncMock
 import pytest
 import trio
 
+from kafkaproto.client.fetch_activity import WATCH_S, FetchActivity, watch_fetches
 from kafkaproto.client.quorum_info import RUNNING_MS
-from kafkaupgrade.inspection.liveness import WATCH_S, FetchActivity, watch_fetches
 from tests.unit.client.scripted_cluster import EPOCH, FOLLOWER_ID, LEADER_ID, NOW_MS
 from tests.unit.kafkaupgrade.inspection.descriptions import (
     HIGH_WATERMARK,
