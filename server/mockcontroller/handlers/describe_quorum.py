@@ -10,7 +10,10 @@ The response has the voters at the log end, the high watermark and the leader's 
 the high watermark, unless they lag. Remote nodes are listed with their last fetch, for five minutes. Non-voters are
 observers. So is a voter's node after its metadata directory was replaced, since it has a new directory id.
 
-Voters that neither run nor fetch have -1 for offset and times. Version 2 adds the voters' addresses.
+A simulated voter acknowledges every record, so it is reported like a local follower, unless it is a static voter
+without a registration. Other voters that neither run nor fetch have -1 for offset and times.
+
+Version 2 adds the voters' addresses.
 """
 
 from __future__ import annotations
@@ -107,7 +110,7 @@ def _describe_replica(node: NodeState, replica_id: int, directory_id: uuid.UUID)
         state.log_end_offset = lag.end_offset
         state.last_fetch_timestamp = node.now_ms
         state.last_caught_up_timestamp = lag.caught_up_ms
-    elif is_local:
+    elif is_local or (follower is None and _simulates_fetches(node, replica_id)):
         image = node.pending if replica_id == node.node_id else node.committed
         state.log_end_offset = image.end_offset
         state.last_fetch_timestamp = state.last_caught_up_timestamp = node.now_ms
@@ -121,6 +124,12 @@ def _describe_replica(node: NodeState, replica_id: int, directory_id: uuid.UUID)
             # Clients infer from the last fetch time whether kraft.version can be raised.
             state.last_fetch_timestamp = node.raft.last_fetch_ms.get(replica_id, _UNKNOWN)
     return state
+
+
+def _simulates_fetches(node: NodeState, voter_id: int) -> bool:
+    # A static voter without a registration stands for a retired controller whose id is still listed.
+    is_leftover = node.pending.quorum.kraft_version == 0 and voter_id not in node.pending.registrations
+    return node.raft.is_simulated(voter_id) and not is_leftover
 
 
 def _reject_partitions(request: DescribeQuorumRequest, code: ErrorCode, message: str) -> ReadResult:

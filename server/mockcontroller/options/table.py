@@ -288,9 +288,10 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "absent_voters", "up|down",
-            "how voters that never start behave; up: they acknowledge every record; down: they are dead, and without "
-            "a majority there is no leader and writes get NOT_CONTROLLER (41); a real controller can complete the "
-            "majority if --register gives its address",
+            "how voters that never start behave; up: they acknowledge every record, and DescribeQuorum reports their "
+            "fetches (in a static quorum, only if they are registered); down: they are dead, and without a majority "
+            "there is no leader and writes get NOT_CONTROLLER (41); a real controller can complete the majority if "
+            "--register gives its address",
             default="up",
         ),
         Option(

@@ -261,6 +261,10 @@ class Raft:
         """Return whether the voter counts towards a majority, and so may lead."""
         return voter_id not in self.dead and voter_id not in self.lagging and not self.has_lost_directory(voter_id)
 
+    def is_simulated(self, voter_id: int) -> bool:
+        """Return whether the voter acknowledges records although no node runs for it."""
+        return voter_id not in self._members and voter_id not in self.remote_voter_ids and self.acknowledges(voter_id)
+
     def has_lost_directory(self, voter_id: int) -> bool:
         """Return whether the voter set has this id with a replaced directory, which makes the node an observer."""
         if not self._lost_directories:

@@ -137,8 +137,9 @@ def test_leader_change_during_the_log_continues_at_the_new_leader(change_leader)
 
 
 def test_only_nodes_that_fetched_recently_count_as_running() -> None:
-    """3001 runs as an observer. The voter 3002 and the stale 9990 are only registered."""
-    with running_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002", register=["9990=4.0", "3002=4.4"]) as cluster:
+    """3001 runs as an observer. The voter 3002 is down, and the stale 9990 is only registered."""
+    nodes = "3000=4.4,3001=4.4,3002=4.4,3003=4.4"
+    with running_cluster(nodes=nodes, voters="3000,3002,3003", killed=[3002], register=["9990=4.0"]) as cluster:
         remote = read_cluster(cluster.bootstrap)
         assert {node_id: remote.runs(node_id) for node_id in (3000, 3001, 3002, 9990)} == {
             3000: True,

@@ -1,7 +1,7 @@
 """Tests ``mock-controller explain-upgrade`` against running mocks.
 
 ``write_log`` writes a cluster at metadata.version 3.9 with the voters 3000 and 3001. A mock that starts from it runs
-only 3000. The target is 4.2 unless a test gives ``version``, so a node of Kafka 4.0 blocks the upgrade.
+only 3000, and simulates 3001. The target is 4.2 unless a test gives ``version``, so a node of Kafka 4.0 blocks it.
 
 Covers F2, N6 of docs/dev/requirements.md.
 """
@@ -35,8 +35,9 @@ LEVEL_3_3_IV3 = 7
 LEVEL_4_2 = 29
 STATIC_QUORUM = {"nodes": "3000=4.4,3001=4.4,3002=4.4", "quorum": "static"}
 CLUSTER_WITH_STALE_CONTROLLERS = {
-    "nodes": "3000=4.4/vanilla",
-    "voters": "3000,9991",
+    "nodes": "3000=4.4/vanilla,3001=4.4/vanilla",
+    "voters": "3000,3001,9991",
+    "absent_voters": "down",
     "register": ["9990=4.0", "9991=4.1"],
     "metadata_version": "3.9",
 }
@@ -99,7 +100,7 @@ def test_live_cluster_has_the_obstacles_of_its_directory(tmp_path: Path, capsys:
     }
     assert roles == {
         5: ("fenced broker", "fenced broker"),
-        3001: ("voter", "voter that is gone"),
+        3001: ("voter", "voter"),
         9990: ("registration without a voter", "stale registration"),
     }
 
@@ -158,7 +159,7 @@ def test_commands_of_a_plan_run_as_printed(capsys, monkeypatch):
         for step in report["plan"]:
             program, *arguments = shlex.split(step["command"])
             assert mains[program](arguments) == 0, step
-        assert cluster.active.registrations.keys() == {3000}
+        assert cluster.active.registrations.keys() == {3000, 3001}
 
 
 def test_missing_cluster_action_permission_gives_no_verdict(capsys):

@@ -108,12 +108,13 @@ async def test_follower_rejects_at_once_while_the_leader_waits_for_a_commit() ->
 
 
 async def test_describe_quorum_reports_the_offsets_of_running_nodes() -> None:
-    """Only the leader has the uncommitted record. Node 3002 is an observer, and voter 3003 does not run."""
+    """Only the leader has the uncommitted record. Node 3002 is an observer, and voter 3003 is down."""
     committers = {3000: HeldCommitter(holding=False)}
     async with (
         running_quorum(VANILLA_NODES, voters="3000,3001,3003", register=["3003=4.4"], committers=committers) as quorum,
         trio.open_nursery() as nursery,
     ):
+        quorum.raft.dead.add(3003)
         committers[3000].hold()
         nursery.start_soon(quorum[3000].unregister_controller, 3003)
         await trio.testing.wait_all_tasks_blocked()

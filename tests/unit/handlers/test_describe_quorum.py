@@ -47,7 +47,15 @@ async def test_describe_quorum_reports_the_leader_and_its_high_watermark():
     assert len(peer.records) == 14
 
 
-async def test_describe_quorum_has_no_offset_or_times_for_a_voter_that_does_not_run():
+async def test_describe_quorum_reports_no_fetch_of_a_static_voter_without_a_registration():
+    async with running_controller({**WITH_ABSENT_VOTER, "quorum": "static", "voters": [3000, 3001, 3002]}) as peer:
+        response = await describe_quorum(peer)
+
+    has_fetched = [voter.last_fetch_timestamp >= 0 for voter in response.topics[0].partitions[0].current_voters]
+    assert has_fetched == [True, True, False]
+
+
+async def test_describe_quorum_reports_a_simulated_voter_as_fetching_and_caught_up():
     async with running_controller(WITH_ABSENT_VOTER) as peer:
         response = await describe_quorum(peer)
 
@@ -58,9 +66,9 @@ async def test_describe_quorum_has_no_offset_or_times_for_a_voter_that_does_not_
     assert leader.last_fetch_timestamp == now_ms
     assert leader.last_caught_up_timestamp == now_ms
     assert absent_voter.replica_id == 3001
-    assert absent_voter.log_end_offset == -1
-    assert absent_voter.last_fetch_timestamp == -1
-    assert absent_voter.last_caught_up_timestamp == -1
+    assert absent_voter.log_end_offset == len(peer.records)
+    assert absent_voter.last_fetch_timestamp == now_ms
+    assert absent_voter.last_caught_up_timestamp == now_ms
     assert leader.replica_directory_id != absent_voter.replica_directory_id
 
 
