@@ -88,7 +88,11 @@ def _restore_logging() -> Iterator[None]:
 
 @pytest.fixture
 def short_guard_waits(monkeypatch):
-    """Shorten the waits of ``--reregister``."""
+    """Shorten the waits of the checks that Kafka's tools make before and after a change."""
+    monkeypatch.setattr("kafkaproto.client.fetch_activity.WATCH_S", 0.1)
+    monkeypatch.setattr("kafkaproto.client.fetch_activity.DETECTION_S", 0)
+    monkeypatch.setattr("kafkaproto.client.controller_status._PUBLISH_S", 0)
+    monkeypatch.setattr("kafkaproto.client.metadata_lag.CATCH_UP_S", 0.5)
     monkeypatch.setattr("kafkaproto.client.decommission.SILENCE_S", 0.02)
     monkeypatch.setattr("kafkaproto.client.decommission.READ_BACK_S", 0)
     monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kafkaproto.client.connection import Connection, check
-from kafkaproto.client.errors import AdminError, NotReadyError, UnsupportedByServerError
+from kafkaproto.client.errors import AdminError, NotReadyError, UnsupportedByServerError, WrongRoleError
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
@@ -20,6 +20,9 @@ _ENDPOINT_TYPE_FIRST_VERSION = 1
 FENCED_BROKERS_FIRST_VERSION = 2
 """Earlier versions of DescribeCluster can't list fenced brokers."""
 
+BROKER_GIVEN_AS_CONTROLLER = "it is a broker, not a controller, so its address belongs in --bootstrap-server"
+_CONTROLLER_GIVEN_AS_BROKER = "it is a controller, not a broker, so its address belongs in --bootstrap-controller"
+
 
 def is_broker(connection: Connection) -> bool:
     """Return whether the connection leads to a broker listener. Only broker listeners support Metadata."""
@@ -27,11 +30,9 @@ def is_broker(connection: Connection) -> bool:
 
 
 def require_broker(connection: Connection) -> None:
-    """Raise ``UnsupportedByServerError`` if a controller was given as a bootstrap server."""
+    """Raise ``WrongRoleError`` if a controller was given as a bootstrap server."""
     if not is_broker(connection):
-        raise UnsupportedByServerError(
-            connection.address, "Metadata", "it is a controller, not a broker; give it as a bootstrap controller"
-        )
+        raise WrongRoleError(connection.address, "Metadata", _CONTROLLER_GIVEN_AS_BROKER)
 
 
 async def raise_if_starting(connection: Connection, deadline: float) -> None:
@@ -58,13 +59,20 @@ async def read_description(
         if not include_fenced_brokers and ApiKey.DESCRIBE_CLUSTER not in connection.versions.apis:
             return await _read_metadata(connection, deadline)
     elif connection.version_of(DescribeClusterRequest) < _ENDPOINT_TYPE_FIRST_VERSION:
+        if is_broker(connection):
+            raise WrongRoleError(connection.address, "DescribeCluster", BROKER_GIVEN_AS_CONTROLLER)
         raise UnsupportedByServerError(connection.address, "DescribeCluster", "only of brokers, not of controllers")
     if include_fenced_brokers and connection.version_of(DescribeClusterRequest) < FENCED_BROKERS_FIRST_VERSION:
         raise UnsupportedByServerError(connection.address, "DescribeCluster", "it can't list fenced brokers")
 
     request = DescribeClusterRequest(endpoint_type=endpoint_type, include_fenced_brokers=include_fenced_brokers)
     response = await connection.request(request, DescribeClusterResponse, deadline)
-    check("DescribeCluster", response.error_code, response.error_message, connection)
+    try:
+        check("DescribeCluster", response.error_code, response.error_message, connection)
+    except AdminError as error:
+        if endpoint_type == CONTROLLERS and is_broker(connection):
+            error.note = BROKER_GIVEN_AS_CONTROLLER
+        raise
     nodes = (
         Node(node.broker_id, node.host, node.port, rack=node.rack, is_fenced=node.is_fenced)
         for node in response.brokers

@@ -11,23 +11,25 @@ follower, or an inconclusive probe with no sign of a paused controller, is only 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 
 import trio
 
-from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.endpoint_probe import Occupant, identify_occupant, probe_endpoint
+from kafkaproto.client.controller_status import FETCHING_REASON, reject_voter
+from kafkaproto.client.endpoint_probe import VACATED, Occupant, identify_occupant, probe_endpoint
 from kafkaproto.client.errors import (
     AdminError,
     ClientError,
     ClusterIdError,
-    ConnectionLostError,
     GuardError,
     NodeUnreachableError,
     NotReadyError,
 )
-from kafkaproto.client.node_configs import read_own_setting, read_static_voters
+from kafkaproto.client.fetching_brokers import explains_fetches, read_roles, select_broker_addresses
+from kafkaproto.client.node_configs import read_static_voters
+from kafkaproto.client.node_probe import ask_node
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
 from kafkaproto.client.registrations import Registrations
@@ -45,9 +47,6 @@ _SAMPLE_DELAY_FRACTIONS = (0.15, 0.85)
 The early read rejects a running target without the full wait.
 """
 _UNREACHABLE_ERRORS = (ClusterIdError, NodeUnreachableError, NotReadyError)
-_VACATED = (Occupant.NOTHING, Occupant.OTHER_NODE)
-"""The probe results which show that the target no longer listens at an address."""
-_FETCHING_REASON = "it is fetching from the leader, so it is running; stop it first"
 
 
 class Guards:
@@ -114,17 +113,10 @@ class Guards:
         with raise_as_guard_error("the voters", permission="DESCRIBE"):
             quorum = await self._observer.describe_metadata_quorum()
 
-        if self._target == quorum.leader_id:
-            raise GuardError("it is the active controller")
         if self._target not in self._state.controllers:
             registered_ids = _format_ids(self._state.controllers)
             raise GuardError(f"it is not registered (the registered controllers are {registered_ids})")
-        for voter in quorum.voters:
-            if voter.replica_id == self._target:
-                # Only the voters of a dynamic quorum have a directory id.
-                if voter.directory_id.int:
-                    raise GuardError("it is a voter; first remove it with kafka-metadata-quorum remove-controller")
-                raise GuardError(f"it is a voter; first remove it from {STATIC_VOTERS} on every node")
+        reject_voter(quorum, self._target)
 
         age_ms = quorum.find_fetch_age_ms(self._target)
         if age_ms is not None:
@@ -161,17 +153,13 @@ class Guards:
             self._record_not_checked(f"{STATIC_VOTERS} of controller {voter_id}: {failure}")
 
     async def _read_voter_list(self, voter_id: int) -> dict[int, Address]:
-        """Read the static voters of one voter, which may be down. Only a lost connection is retried, and only once."""
-        deadline = self._discovery.pool.make_node_deadline()
-        addresses = self._discovery.book.find_addresses(voter_id)
+        """Read the static voters of one voter, which may be down."""
 
-        async def read() -> dict[int, Address]:
-            connection = await self._discovery.connect_to_node(CONTROLLER, voter_id, addresses, deadline, confirm=True)
+        async def read(connection: Connection, deadline: float) -> dict[int, Address]:
             return await read_static_voters(connection, [voter_id], deadline)
 
-        with suppress(ConnectionLostError):
-            return await read()
-        return await read()
+        addresses = self._discovery.book.find_addresses(voter_id)
+        return await ask_node(self._discovery, CONTROLLER, voter_id, addresses, read)
 
     async def _check_stopped(self, initial_quorum: QuorumInfo) -> bool:
         """Check that the target neither fetches nor responds at its endpoints.
@@ -191,15 +179,15 @@ class Guards:
             if not fetchers:
                 continue
             broker = self._require_broker(fetchers)
-            # A combined node fetches once for both roles, so only its config distinguishes it from a broker.
             try:
-                roles = await self._read_roles(broker)
+                addresses = select_broker_addresses(self._discovery, self._target, broker.end_points)
+                roles = await read_roles(self._discovery, self._target, addresses)
                 roles_error = None
             except ClientError as error:
                 roles = None
                 roles_error = error
             if roles is not None and CONTROLLER in roles:
-                raise GuardError(_FETCHING_REASON)
+                raise GuardError(FETCHING_REASON)
 
         occupants = await self._probe_endpoints()
         if roles_error is not None:
@@ -232,30 +220,9 @@ class Guards:
     def _require_broker(self, fetchers: list[Replica]) -> RegisterBrokerRecord:
         """Return the broker that has taken over the target's id and explains the fetches, or raise ``GuardError``."""
         broker = self._state.brokers.get(self._target)
-        if broker is None or len(fetchers) > 1:
-            raise GuardError(_FETCHING_REASON)
-        # A fenced broker may be stopped, so the fetcher must also have one of its log directories.
-        if broker.fenced and fetchers[0].directory_id not in broker.log_dirs:
-            raise GuardError(_FETCHING_REASON)
+        if broker is None or not explains_fetches(broker, fetchers):
+            raise GuardError(FETCHING_REASON)
         return broker
-
-    async def _read_roles(self, broker: RegisterBrokerRecord) -> str:
-        """Read the broker's ``process.roles``, at a listener with the client's security protocol."""
-        protocol = self._discovery.pool.config.security_protocol
-        addresses = [
-            Address(endpoint.host, endpoint.port)
-            for endpoint in broker.end_points
-            if endpoint.security_protocol == protocol
-        ]
-        if not addresses:
-            raise ClientError(f"broker {self._target} has no {protocol.name} listener")
-
-        deadline = self._discovery.pool.make_node_deadline()
-        connection = await self._discovery.connect_to_node(BROKER, self._target, addresses, deadline)
-        roles = await read_own_setting(connection, [self._target], PROCESS_ROLES, deadline)
-        if not roles:
-            raise ClientError(f"{connection.address} returns an empty value")
-        return roles
 
     async def _probe_endpoints(self) -> dict[Address, Occupant]:
         """Return what listens at each of the target's endpoints, or raise ``GuardError`` if the target responds.
@@ -282,7 +249,7 @@ class Guards:
         """
         for address in self._discovery.book.substitute_bootstrap_hosts([wildcard.port]):
             occupant = await self._probe(address, endpoint)
-            if occupant not in _VACATED:
+            if occupant not in VACATED:
                 return {address: occupant}
         return {wildcard: Occupant.UNKNOWN_HOST}
 
@@ -305,7 +272,7 @@ class Guards:
         evidence = []
         for address, occupant in occupants.items():
             finding = f"its endpoint {address} {occupant.value}"
-            if occupant in _VACATED:
+            if occupant in VACATED:
                 evidence.append(finding)
             elif occupant is Occupant.UNKNOWN_HOST:
                 self._record_not_checked(finding)

@@ -36,6 +36,10 @@ class Occupant(Enum):
     TARGET = "responds as this controller"
 
 
+VACATED = (Occupant.NOTHING, Occupant.OTHER_NODE)
+"""The results which show that the controller no longer listens at an address."""
+
+
 async def probe_endpoint(
     pool: ConnectionPool, address: Address, *, uses_tls: bool, node_id: int, cluster_id: str | None
 ) -> Occupant:

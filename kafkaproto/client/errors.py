@@ -188,6 +188,13 @@ class UnsupportedByServerError(ClientError):
         return f"{self.address} does not support {self.api}: {self.reason}"
 
 
+class WrongRoleError(UnsupportedByServerError):
+    """A bootstrap address leads to a controller instead of a broker, or the reverse. ``reason`` says which."""
+
+    def _describe(self) -> str:
+        return f"{self.address} is not usable: {self.reason}"
+
+
 class AdminError(ClientError):
     """The server returned the error ``code``.
 

@@ -11,10 +11,16 @@ from contextlib import suppress
 import trio
 
 from kafkaproto.client.address_book import CONTROLLER
-from kafkaproto.client.cluster_description import is_broker, raise_if_starting
+from kafkaproto.client.cluster_description import BROKER_GIVEN_AS_CONTROLLER, is_broker, raise_if_starting
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, UnsupportedByServerError
+from kafkaproto.client.errors import (
+    AdminError,
+    ClientError,
+    ConnectionLostError,
+    UnsupportedByServerError,
+    WrongRoleError,
+)
 from kafkaproto.client.quorum_info import read_quorum
 from kafkaproto.client.raft_fetch import NO_EPOCH, ReportedLeader, get_partition, read_leader, send_fetch
 from kafkaproto.protocol.addresses import Address
@@ -75,8 +81,7 @@ class LeaderFinder:
 
         connection = await self._discovery.connect_to_any(deadline)
         if is_broker(connection):
-            reason = "it is a broker, not a controller; give it as a bootstrap server"
-            raise UnsupportedByServerError(connection.address, "Fetch of the metadata log", reason)
+            raise WrongRoleError(connection.address, "Fetch of the metadata log", BROKER_GIVEN_AS_CONTROLLER)
 
         try:
             leader = await read_leader(connection, deadline)

@@ -2,21 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, MutableMapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, MutableMapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
+from typing import TypeVar
 
 import trio
 
-from kafkaproto.client.connection import Connection
+from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.connection import Connection, restart_if_closed
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import ClientError, ConnectionClosedError, WrongNodeError
+from kafkaproto.client.errors import ClientError, ConnectionClosedError, ConnectionLostError, WrongNodeError
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.constants import STATIC_VOTERS, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address, parse_voter
+
+T = TypeVar("T")
 
 _CONCURRENCY = 32
 """The maximum number of nodes that are probed at the same time."""
@@ -80,6 +84,25 @@ async def probe_members(
         for node_id in addresses:
             nursery.start_soon(probe, node_id)
     return dict(sorted(probes.items())), dict(sorted(failures.items()))
+
+
+async def ask_node(
+    discovery: Discovery,
+    role: str,
+    node_id: int,
+    addresses: Sequence[Address],
+    read: Callable[[Connection, float], Awaitable[T]],
+) -> T:
+    """Call ``read`` at one node, which may be down. Only a lost connection is retried, and only once."""
+    deadline = discovery.pool.make_node_deadline()
+
+    async def attempt() -> T:
+        connection = await discovery.connect_to_node(role, node_id, addresses, deadline, confirm=role == CONTROLLER)
+        return await read(connection, deadline)
+
+    with suppress(ConnectionLostError):
+        return await restart_if_closed(attempt)
+    return await restart_if_closed(attempt)
 
 
 async def _read_static_configs(connection: Connection, node_id: int, deadline: float) -> dict[str, str | None] | None:

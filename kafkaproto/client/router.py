@@ -272,8 +272,11 @@ class RequestRouter:
             book.demote(book.seeds[0])
 
     async def _connect_to_any(self, deadline: float) -> Connection:
-        """Connect to the first reachable node."""
-        return await self._discovery.connect_to_any(deadline)
+        """Connect to the first reachable node. Raises ``WrongRoleError`` if a bootstrap server is a controller."""
+        connection = await self._discovery.connect_to_any(deadline)
+        if self._endpoint_type == BROKERS:
+            require_broker(connection)
+        return connection
 
     async def _connect_to_listed(self, node_id: int, deadline: float) -> Connection:
         """Connect to the node with this id. Raises ``NotReadyError`` if the cluster does not list it."""
@@ -302,9 +305,7 @@ class RequestRouter:
         """Connect to the node that accepts changes: the active controller, or any broker."""
         if self._endpoint_type == CONTROLLERS:
             return await self._leader.connect(deadline)
-        connection = await self._connect_to_any(deadline)
-        require_broker(connection)
-        return connection
+        return await self._connect_to_any(deadline)
 
     async def _read_description(self, deadline: float, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         _, cluster = await self._discovery.describe(deadline, include_fenced_brokers=include_fenced_brokers)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+from collections.abc import Collection
 
 
 def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs") -> None:
@@ -13,6 +14,12 @@ def add_format(parser: argparse._ActionsContainer, json_is: str = "for programs"
     parser.add_argument(
         "--json", dest="format", action="store_const", const="json", default="text", help="same as --format json"
     )
+
+
+def format_ids(noun: str, node_ids: Collection[int]) -> str:
+    """Format a noun followed by node ids, as in ``voter 1`` or ``voters 1, 2``."""
+    ending = "" if len(node_ids) == 1 else "s"
+    return f"{noun}{ending} {', '.join(map(str, sorted(node_ids)))}"
 
 
 def one_line(text: str) -> str:

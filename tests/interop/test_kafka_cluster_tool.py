@@ -150,14 +150,11 @@ def test_vanilla_mock_rejects_an_invalid_id(vanilla_bootstrap: str, node_id: int
     [(("--metadata-version", "4.3"), "UNSUPPORTED_VERSION"), (("--release", "4.2"), "does not list API key 94")],
     ids=["level too low", "release too old"],
 )
-def test_unsupported_cluster_fails_decommission_but_not_unregister(options: tuple[str, str], reason: str) -> None:
-    """Like Kafka's tool, ``unregister-controller`` reports missing support on stdout and exits with 0."""
+def test_unsupported_cluster_fails_both_commands(options: tuple[str, str], reason: str) -> None:
     with running_mock("--behaviour", "vanilla", *STALE_REGISTRATION, *options) as bootstrap:
         result = unregister(bootstrap, STALE_ID)
-        assert result.returncode == 0
-        assert result.stderr == ""
-        assert result.stdout.startswith("The target cluster does not support unregistering controllers: ")
-        assert reason in result.stdout
+        assert_failed(result, error="the cluster does not support unregistering controllers: ")
+        assert reason in result.stderr
         assert "UNSUPPORTED_VERSION (35)" in run_failing_decommission(bootstrap, STALE_ID)
         assert list_controller_ids(bootstrap) == [MOCK_ID, STALE_ID]
 
@@ -178,7 +175,7 @@ def test_patched_mock_decommissions_idempotently_and_keeps_the_registration(patc
 
 
 def test_patched_mock_rejects_active_and_unknown_ids(patched_bootstrap: str) -> None:
-    assert "INVALID_REQUEST (42)" in run_failing_decommission(patched_bootstrap, MOCK_ID)
+    assert "it is the active controller" in run_failing_decommission(patched_bootstrap, MOCK_ID)
     assert "CONTROLLER_ID_NOT_REGISTERED (136)" in run_failing_decommission(patched_bootstrap, UNKNOWN_ID)
 
 
@@ -201,14 +198,9 @@ def test_patched_mock_rejects_a_static_voter(bootstrap_with_voters: str) -> None
 
 def test_patched_mock_rejects_a_dynamic_voter(bootstrap_with_voters: str) -> None:
     """D10: the error names the tool that removes a voter."""
-    result = run_our_tool(
-        "decommission-controller", "-C", bootstrap_with_voters, "--controller-id", str(DYNAMIC_VOTER_ID)
-    )
-    warning, error = result.stderr.splitlines()
-    assert result.returncode == 1
-    assert f"warning: node {DYNAMIC_VOTER_ID} is a voter" in warning
-    assert "INVALID_REQUEST (42)" in error
-    assert "kafka-metadata-quorum" in error
+    result = unregister(bootstrap_with_voters, DYNAMIC_VOTER_ID)
+    assert_failed(result, error="INVALID_REQUEST (42)")
+    assert "kafka-metadata-quorum" in result.stderr
 
 
 def test_decommission_is_unsupported_below_metadata_version_15() -> None:
@@ -264,8 +256,7 @@ def test_real_controller_deletes_the_decommissioned_registration(
 
 @pytest.mark.extended
 def test_real_controller_rejects_its_own_id(real_controller: RealController) -> None:
-    line = run_failing_decommission(real_controller.bootstrap, real_controller.node_id)
-    assert "INVALID_REQUEST (42)" in line
+    assert_failed(unregister(real_controller.bootstrap, real_controller.node_id), error="INVALID_REQUEST (42)")
 
 
 @pytest.mark.parametrize("command", ["unregister-controller", "decommission-controller"])
@@ -312,6 +303,7 @@ def test_mismatched_endpoint_type_is_rejected(real_cluster: RealCluster, kafka_t
     assert_tools_agree(kafka_tools, "cluster-id", "-b", controller.bootstrap)
     line = run_failing_decommission(broker.bootstrap, UNKNOWN_ID)
     assert "MISMATCHED_ENDPOINT_TYPE (114)" in line
+    assert "belongs in --bootstrap-server" in line
 
 
 @pytest.mark.parametrize(
@@ -330,15 +322,11 @@ def test_real_controller_without_support_reports_the_reason(
     metadata_version: str | None,
     reason: str,
 ) -> None:
-    """In both tools ``unregister-controller`` prints one line and exits with 0, but decommissioning fails."""
+    """Both of our commands fail, while ``unregister-controller`` of Kafka's tool exits with 0."""
     controller = make_real_controller(version, metadata_version=metadata_version)
     arguments = ("unregister-controller", "-C", controller.bootstrap, "--id", str(STALE_ID))
-    our_result = run_our_tool(*arguments)
-    kafka_result = kafka_tools(NEWEST).cluster(*arguments)
-    for result in (our_result, kafka_result):
-        assert result.returncode == 0
-        assert result.stdout.count("\n") == 1
-    assert our_result.stderr == ""
+    assert_failed(run_our_tool(*arguments), error="the cluster does not support unregistering controllers")
+    assert kafka_tools(NEWEST).cluster(*arguments).returncode == 0
 
     line = run_failing_decommission(controller.bootstrap, STALE_ID)
     assert "UNSUPPORTED_VERSION (35)" in line

@@ -1,26 +1,26 @@
 """``kafka-cluster`` with the options, output and exit codes of Kafka 4.4.0, plus ``decommission-controller``.
 
-As in Kafka, ``unregister``, ``unregister-controller`` and ``list-endpoints`` print a line on stdout and exit with 0 if
-the cluster does not support them. ``decommission-controller`` exits with 1 after every rejection.
+Unlike in Kafka's tool, a command fails if the cluster does not support it, so that a script does not go on as if the
+change had been made.
 """
 
 from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Awaitable, Callable, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import ToolParser, int32
 from kafkaproto.tools.connection_options import add_bootstrap, add_command_config, apply_fallback
-from kafkaproto.tools.output_format import one_line
-from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_error, run_tool
+from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientError
-    from kafkaproto.client.cluster import ClusterAdmin
+    from kafkaproto.client.controller_status import ControllerStatusAdmin
 
-    _Command = Callable[[ClusterAdmin, argparse.Namespace], Awaitable[int]]
+    _Command = Callable[[ControllerStatusAdmin, argparse.Namespace], Awaitable[int]]
 
 TOOL = "kafka-cluster"
 
@@ -32,15 +32,17 @@ the life of a controller's registration:
 
 which command when:
   decommission-controller  Where metadata.version is below 4.4-IV2 and the controllers have this command.
-  unregister-controller    Where metadata.version is 4.4-IV2 or later. Both do the same there.
+  unregister-controller    Where metadata.version is 4.4-IV2 or later. Both delete the registration there.
 
 Only for a controller whose process is stopped and not coming back:
   - One that starts again registers again, and counts again.
   - One that still runs while it is decommissioned does not count until it restarts, and meanwhile the cluster may be
     upgraded to what it can't run. One that still runs while it is unregistered registers again at once.
-  - The active controller is rejected, but a voter may not be. Remove it from the quorum first, by
-    "kafka-metadata-quorum remove-controller". An id that stays in controller.quorum.voters after its registration is
-    gone blocks every upgrade: take it out of that setting on every node first."""
+  - Remove a voter from the quorum first, by "kafka-metadata-quorum remove-controller". An id that stays in
+    controller.quorum.voters after its registration is gone blocks every upgrade: take it out of that setting on every
+    node first.
+decommission-controller rejects a voter, and a controller that still fetches. unregister-controller sends its request
+for any id, and Kafka rejects only the active controller."""
 
 _REREGISTER_HELP = """
 
@@ -84,12 +86,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     command: _Command = arguments.command
 
     async def run() -> int:
-        from kafkaproto.client.cluster import ClusterAdmin
+        from kafkaproto.client.controller_status import ControllerStatusAdmin
 
         config = load_config(arguments, TOOL)
         if getattr(arguments, "include_fenced_brokers", False) and arguments.bootstrap_controller is not None:
             raise ToolError("--include-fenced-brokers requires --bootstrap-server: controllers are never fenced")
-        async with ClusterAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with ControllerStatusAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
     changes_cluster = command in (_unregister_broker, _unregister_controller, _decommission_controller)
@@ -132,7 +134,7 @@ def build_parser() -> ToolParser:
     )
     decommission.add_argument("--reregister", action="store_true", help="also work on stock Kafka; see below")
     decommission.add_argument(
-        "--dry-run", action="store_true", help="with --reregister: show the checks and the record"
+        "--dry-run", action="store_true", help="only run the checks; with --reregister, also show the record"
     )
     decommission.add_argument(
         "--assume-stopped",
@@ -149,7 +151,7 @@ def build_parser() -> ToolParser:
     return parser
 
 
-async def _print_cluster_id(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
+async def _print_cluster_id(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
     cluster = await admin.describe_cluster()
     if cluster.cluster_id is None:
         print("The cluster has no id.")
@@ -158,64 +160,64 @@ async def _print_cluster_id(admin: ClusterAdmin, arguments: argparse.Namespace) 
     return SUCCESS
 
 
-async def _unregister_broker(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    return await _complete_unregistration(
-        admin.unregister_broker(arguments.id),
-        confirmation=f"Broker {arguments.id} is no longer registered.",
-        operation="unregistering brokers",
-    )
+async def _unregister_broker(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+    with _explain_missing_support("unregistering brokers"):
+        await admin.unregister_broker(arguments.id)
+    print(f"Broker {arguments.id} is no longer registered.")
+    return SUCCESS
 
 
-async def _unregister_controller(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    return await _complete_unregistration(
-        admin.unregister_controller(arguments.id),
-        confirmation=f"Controller {arguments.id} is no longer registered.",
-        operation="unregistering controllers",
-    )
+async def _unregister_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+    from kafkaproto.tools.kafka.controller_checks import confirm_unregistration
+
+    with _explain_missing_support("unregistering controllers"):
+        await admin.unregister_controller(arguments.id)
+    await confirm_unregistration(admin, arguments.id, f"Controller {arguments.id} is no longer registered.")
+    return SUCCESS
 
 
-async def _complete_unregistration(call: Awaitable[None], *, confirmation: str, operation: str) -> int:
-    """Await the call, and print the confirmation.
-
-    If the cluster does not support the operation, a line on stdout says so. As in Kafka's tool, that is not a failure.
-    """
+@contextmanager
+def _explain_missing_support(operation: str) -> Iterator[None]:
+    """Raise a ``ToolError`` that names the operation, if the cluster does not support it."""
     from kafkaproto.client import ClientError
 
     try:
-        await call
+        yield
     except ClientError as error:
         # If an earlier attempt may have taken effect, reporting only "not supported" would hide that.
         if error.outcome_unknown or not _is_unsupported(error):
             raise
-        print(one_line(f"The target cluster does not support {operation}: {error}"))
-    else:
-        print(confirmation)
-    return SUCCESS
+        raise ToolError(f"the cluster does not support {operation}: {error}") from None
 
 
 def _is_unsupported(error: ClientError) -> bool:
     """Return whether the server lacks the API or its version, or responded with UNSUPPORTED_VERSION."""
-    from kafkaproto.client import AdminError, UnsupportedByServerError
+    from kafkaproto.client.errors import AdminError, UnsupportedByServerError, WrongRoleError
     from kafkaproto.protocol.error_codes import ErrorCode
 
     if isinstance(error, AdminError):
         return error.code == ErrorCode.UNSUPPORTED_VERSION
-    return isinstance(error, UnsupportedByServerError)
+    return isinstance(error, UnsupportedByServerError) and not isinstance(error, WrongRoleError)
 
 
-async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
+async def _decommission_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
     from kafkaproto.tools.kafka.cluster_text import format_decommission_result
+    from kafkaproto.tools.kafka.controller_checks import check_decommission
 
     _check_decommission_options(arguments)
     try:
+        if not arguments.reregister:
+            await admin.require_unregister_api()
+            await check_decommission(admin, arguments.id, TOOL)
+            if arguments.dry_run:
+                return await _finish_dry_run(admin, arguments.id)
         result = await admin.decommission_controller(
             arguments.id,
             reregister=arguments.reregister,
             dry_run=arguments.dry_run,
             assume_stopped=arguments.assume_stopped,
             on_progress=lambda line: print(line, flush=True),
-            on_warning=lambda text: print_error(TOOL, f"warning: {text}"),
         )
     except ClientError as error:
         if error.outcome_unknown:
@@ -234,9 +236,16 @@ async def _decommission_controller(admin: ClusterAdmin, arguments: argparse.Name
     return SUCCESS
 
 
+async def _finish_dry_run(admin: ControllerStatusAdmin, controller_id: int) -> int:
+    """Report a dry run without ``--reregister`` whose checks have passed. API key 94 has no way to only validate."""
+    if await admin.is_registered(controller_id) is False:
+        name = "CONTROLLER_ID_NOT_REGISTERED"
+        raise ToolError(f"controller {controller_id} would get {name} (136); {_ADVICE_BY_ERROR_NAME[name]}")
+    print(f"DRY RUN: would send API key 94 for controller {controller_id}, which the cluster may still reject.")
+    return SUCCESS
+
+
 def _check_decommission_options(arguments: argparse.Namespace) -> None:
-    if arguments.dry_run and not arguments.reregister:
-        raise ToolError("--dry-run requires --reregister")
     if arguments.assume_stopped and not arguments.reregister:
         raise ToolError("--assume-stopped requires --reregister")
     if arguments.reregister and arguments.bootstrap_controller is None:
@@ -251,7 +260,7 @@ def _describe_with_advice(error: ClientError) -> str:
 
     # After a timeout, the error of the last attempt determines the advice.
     cause = error.last if isinstance(error, DeadlineError) else error
-    if isinstance(cause, UnsupportedByServerError):
+    if isinstance(cause, UnsupportedByServerError) and _is_unsupported(cause):
         advice = f"; {_REREGISTER_ADVICE}" if cause.api == "UnregisterController" else ""
         return f"UNSUPPORTED_VERSION (35): {cause}{advice}"
     if isinstance(cause, NoLeaderError):
@@ -264,28 +273,21 @@ def _describe_with_advice(error: ClientError) -> str:
     has_voter_advice = any(keyword in description for keyword in _VOTER_ADVICE_KEYWORDS)
     if cause.code == ErrorCode.INVALID_REQUEST and has_voter_advice:
         return description
-    advice = _ADVICE_BY_ERROR_NAME.get(cause.name, "nothing was changed")
+    advice = _ADVICE_BY_ERROR_NAME.get(cause.name, cause.note or "nothing was changed")
     return f"{description}; {advice}"
 
 
-async def _list_endpoints(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
-    from kafkaproto.client import ClientError
+async def _list_endpoints(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.cluster_text import endpoints_table
 
-    try:
+    with _explain_missing_support("listing its endpoints"):
         cluster = await admin.describe_cluster(include_fenced_brokers=arguments.include_fenced_brokers)
-    except ClientError as error:
-        if not _is_unsupported(error):
-            raise
-        print(one_line(f"The target cluster does not support listing its endpoints: {error}"))
-        return SUCCESS
-
     for line in endpoints_table(cluster.nodes, controllers=arguments.bootstrap_controller is not None):
         print(line)
     return SUCCESS
 
 
-async def _print_api_versions(admin: ClusterAdmin, arguments: argparse.Namespace) -> int:
+async def _print_api_versions(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
     import trio
 
     from kafkaproto.client import ClientError, Node, NodeApiVersions

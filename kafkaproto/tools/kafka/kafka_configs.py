@@ -147,10 +147,12 @@ async def _may_exist(admin: ConfigsAdmin, arguments: argparse.Namespace, entity_
 
 async def _list_entities(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
     """Return the names of the existing entities. Raises ``ToolError`` if the server has no API to list them."""
-    from kafkaproto.client import UnsupportedByServerError
+    from kafkaproto.client.errors import UnsupportedByServerError, WrongRoleError
 
     try:
         return await _fetch_entity_names(admin, entity_type)
+    except WrongRoleError:
+        raise
     except UnsupportedByServerError as error:
         raise ToolError(
             f"{error.address} can't list {entity_type} ({error.api}: {error.reason}); "

@@ -1,6 +1,7 @@
 """``kafka-metadata-quorum`` with the options, output and exit codes of Kafka 4.4.0.
 
-``remove-controller --unregister`` unregisters only after the removal succeeded, and reports which step failed.
+Unlike Kafka's tool, ``remove-controller`` rejects a removal that would end the quorum. With ``--unregister``, it
+unregisters only after the removal succeeded, and reports which step failed.
 """
 
 from __future__ import annotations
@@ -16,6 +17,7 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig, ClientError
+    from kafkaproto.client.controller_status import ControllerStatusAdmin
     from kafkaproto.client.quorum import QuorumAdmin
 
 TOOL = "kafka-metadata-quorum"
@@ -23,6 +25,8 @@ TOOL = "kafka-metadata-quorum"
 _REMOVE_HELP = """\
 Only for a controller whose process is stopped, or is stopped next: a voter that is removed goes on as an observer, and
 one that still runs registers again at once after it was unregistered.
+
+Nothing is sent unless a majority of the remaining voters is fetching and caught up. --dry-run checks that too.
 
 With --unregister two things are done, one after the other:
   1. The controller is removed from the voters. It has to be a voter of a dynamic quorum (kraft.version 1).
@@ -35,15 +39,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     parser = build_parser()
     arguments = parser.parse_args(argv)
     apply_fallback(parser, arguments)
-    command: Callable[[QuorumAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
+    command: Callable[[ControllerStatusAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
     check_arguments: Callable[[argparse.Namespace], None] = arguments.check
 
     async def run() -> int:
-        from kafkaproto.client.quorum import QuorumAdmin
+        from kafkaproto.client.controller_status import ControllerStatusAdmin
 
         check_arguments(arguments)
         config = _load_client_config(arguments)
-        async with QuorumAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with ControllerStatusAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             if getattr(arguments, "dry_run", False) and arguments.expect_cluster_id is not None:
                 # A dry run sends no change, but must fail on a cluster that the real run would reject.
                 await admin.describe_cluster()
@@ -169,12 +173,17 @@ def _parse_remove_arguments(arguments: argparse.Namespace) -> None:
         raise ToolError(f"--controller-directory-id: {error}") from None
 
 
-async def _remove_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
+async def _remove_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
+    from kafkaproto.tools.kafka.controller_checks import check_voter_removal
     from kafkaproto.uuids import uuid_to_text
 
     controller_id: int = arguments.controller_id
     description = f"KRaft controller {controller_id} with directory id {uuid_to_text(arguments.directory_id)}"
+    try:
+        await check_voter_removal(admin, controller_id, arguments.directory_id, TOOL)
+    except ClientError as error:
+        raise ToolError(f"controller {controller_id} is not removed from the voters: {error}") from None
     if arguments.dry_run:
         print(f"DRY RUN of removing {description}")
         if arguments.unregister:
@@ -198,8 +207,9 @@ async def _remove_controller(admin: QuorumAdmin, arguments: argparse.Namespace) 
     return SUCCESS
 
 
-async def _unregister_removed_controller(admin: QuorumAdmin, controller_id: int) -> None:
+async def _unregister_removed_controller(admin: ControllerStatusAdmin, controller_id: int) -> None:
     from kafkaproto.client import ClientError
+    from kafkaproto.tools.kafka.controller_checks import confirm_unregistration
 
     try:
         await admin.unregister_controller(controller_id)
@@ -209,7 +219,7 @@ async def _unregister_removed_controller(admin: QuorumAdmin, controller_id: int)
             f"but {_describe_outcome(error)} unregistered: "
             f"{_format_reason(error)}{_format_unregister_hint(controller_id)}"
         ) from None
-    print(f"Unregistered KRaft controller {controller_id}")
+    await confirm_unregistration(admin, controller_id, f"Unregistered KRaft controller {controller_id}")
 
 
 def _describe_outcome(error: ClientError) -> str:

@@ -59,7 +59,7 @@ async def test_fetch_reports_a_snapshot_at_offset_zero(cluster, observer):
 
 async def test_fetch_from_a_broker_is_rejected(cluster, observer):
     cluster.add_node(BROKER_ID, LEADER)
-    with pytest.raises(UnsupportedByServerError, match="give it as a bootstrap server"):
+    with pytest.raises(UnsupportedByServerError, match="belongs in --bootstrap-server"):
         await observer.fetch(offset=0, last_epoch=0)
 
 

@@ -69,8 +69,8 @@ def test_correct_tool_passes_every_case() -> None:
     header, _api_versions_row, _describe_row, unregister_row, *_, summary = result.stdout.splitlines()
     assert header.split() == ["request", "elect", "kill", "drop=before", "drop=after", "error=NOT_CONTROLLER"]
     assert unregister_row.split() == ["UnregisterController#1", "ok", "ok", "ok", "ok", "ok"]
-    # Four faults apply to all three requests, and NOT_CONTROLLER only to UnregisterController.
-    assert "13 cases in " in summary
+    # Four faults apply to all four requests, and NOT_CONTROLLER only to UnregisterController.
+    assert "17 cases in " in summary
     assert summary.endswith(" s: none wrong")
 
 

@@ -164,10 +164,8 @@ def test_rejected_unregistration_exits_with_1(
 
 
 @pytest.mark.parametrize(("command", "role"), [("unregister-controller", "controllers"), ("unregister", "brokers")])
-def test_unsupported_unregistration_exits_with_0(
-    controller: ServedNode, capsys: Capture, command: str, role: str
-) -> None:
-    """Kafka 4.4.0's tool has the same exit code."""
+def test_unsupported_unregistration_fails(controller: ServedNode, capsys: Capture, command: str, role: str) -> None:
+    """Kafka 4.4.0's tool exits with 0."""
     controller.node.handlers.update(
         {
             ApiKey.UNREGISTER_CONTROLLER: build_unregister_controller_response(
@@ -178,20 +176,14 @@ def test_unsupported_unregistration_exits_with_0(
             ),
         }
     )
-    assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 0
-    out, err = capsys.readouterr()
-    assert out.startswith(f"The target cluster does not support unregistering {role}: UNSUPPORTED_VERSION")
-    assert out.count("\n") == 1
-    assert err == ""
+    assert main([command, "-C", controller.bootstrap, "-i", "5"]) == 1
+    assert f"the cluster does not support unregistering {role}: UNSUPPORTED_VERSION" in read_error_line(capsys)
 
 
-def test_unregistration_without_the_api_exits_with_0_as_in_kafka(controller: ServedNode, capsys: Capture) -> None:
+def test_unregistration_without_the_api_fails(controller: ServedNode, capsys: Capture) -> None:
     controller.stop_advertising(ApiKey.UNREGISTER_CONTROLLER)
-    assert main(["unregister-controller", "-C", controller.bootstrap, "-i", "5"]) == 0
-    out, err = capsys.readouterr()
-    assert out.count("\n") == 1
-    assert err == ""
-    assert "does not list API key 94" in out
+    assert main(["unregister-controller", "-C", controller.bootstrap, "-i", "5"]) == 1
+    assert "does not list API key 94" in read_error_line(capsys)
 
 
 @pytest.fixture
@@ -205,11 +197,9 @@ def old_controller(controller: ServedNode) -> ServedNode:
 
 
 @pytest.mark.parametrize("command", ["list-endpoints", "unregister-controller -i 5"])
-def test_command_reports_missing_support_and_exits_with_0_as_in_kafka(old_controller, capsys, command):
-    assert main([*command.split(), "-C", old_controller.bootstrap]) == 0
-    out, err = capsys.readouterr()
-    assert "does not support" in out
-    assert err == ""
+def test_command_fails_without_support(old_controller, capsys, command):
+    assert main([*command.split(), "-C", old_controller.bootstrap]) == 1
+    assert "the cluster does not support" in read_error_line(capsys)
 
 
 @pytest.mark.parametrize("command", ["cluster-id", "decommission-controller -i 5"])

@@ -10,8 +10,10 @@ import uuid
 import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.tools.kafka.kafka_metadata_quorum import main
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller.testing.plugin import MakeMockCluster
+from tests.unit.tools.in_process import run
 from tests.unit.tools.kafka.quorum_runs import (
     expect_error_line,
     find_directory_id,
@@ -25,6 +27,12 @@ THREE_NODES = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
 DIRECTORY_ID_A = uuid.UUID(int=1)
 DIRECTORY_ID_B = uuid.UUID(int=2**127)
 UNREGISTER_HINT = "kafka-cluster unregister-controller --id"
+
+
+def list_changes(cluster):
+    """Return the keys of the changing requests that the first leader has received."""
+    changing_keys = (ApiKey.REMOVE_RAFT_VOTER, ApiKey.UNREGISTER_CONTROLLER)
+    return [key for key in list_received_keys(cluster, node_id=3000) if key in changing_keys]
 
 
 def test_removed_voter_stays_registered(make_mock_cluster: MakeMockCluster) -> None:
@@ -57,14 +65,7 @@ def test_unregister_option_unregisters_after_the_removal_on_the_same_connection(
     assert (
         out == f"Removed KRaft controller 3003 with directory id {directory_id}\nUnregistered KRaft controller 3003\n"
     )
-    assert list_received_keys(cluster, node_id=3000) == [
-        ApiKey.API_VERSIONS,
-        ApiKey.DESCRIBE_CLUSTER,
-        ApiKey.DESCRIBE_QUORUM,
-        ApiKey.REMOVE_RAFT_VOTER,
-        ApiKey.DESCRIBE_CLUSTER,
-        ApiKey.UNREGISTER_CONTROLLER,
-    ]
+    assert list_changes(cluster) == [ApiKey.REMOVE_RAFT_VOTER, ApiKey.UNREGISTER_CONTROLLER]
     peers = [
         request.peer
         for request in cluster.nodes[3000].received
@@ -135,10 +136,74 @@ def test_active_controller_is_removed_but_stays_registered(make_mock_cluster: Ma
 
 def test_dry_run_prints_both_steps_and_sends_nothing(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes=THREE_NODES)
-    remove = ("remove-controller", "-i", "3001", "-d", uuid_to_text(DIRECTORY_ID_B), "--dry-run")
+    dry_run = ("remove-controller", "-i", "3001", "-d", uuid_to_text(DIRECTORY_ID_B), "--dry-run")
     removal_line = f"DRY RUN of removing KRaft controller 3001 with directory id {uuid_to_text(DIRECTORY_ID_B)}\n"
-    assert run_at(cluster, *remove) == (0, removal_line, "")
-    code, out, _ = run_at(cluster, *remove, "--unregister")
+    assert run_at(cluster, *dry_run) == (0, removal_line, "")
+    code, out, _ = run_at(cluster, *dry_run, "--unregister")
     assert code == 0
     assert out == f"{removal_line}DRY RUN of unregistering KRaft controller 3001\n"
-    assert list_received_keys(cluster, node_id=3000) == []
+    assert list_changes(cluster) == []
+
+
+def remove(cluster, voter_id, *options, through="--bootstrap-controller"):
+    address = cluster.bootstrap if through == "--bootstrap-controller" else cluster.bootstrap_server
+    target = ("-i", voter_id, f"-d={find_directory_id(cluster, voter_id)}")
+    return run(main, through, address, "remove-controller", *target, *options)
+
+
+@pytest.mark.usefixtures("short_guard_waits")
+@pytest.mark.parametrize("through", ["--bootstrap-controller", "--bootstrap-server"])
+@pytest.mark.parametrize("options", [(), ("--dry-run",), ("--unregister",)], ids=["plain", "dry run", "unregister"])
+@pytest.mark.parametrize("target", [3000, 3001], ids=["leader", "follower"])
+def test_running_voter_is_kept_while_another_is_down(make_mock_cluster, through, options, target):
+    cluster = make_mock_cluster(nodes=THREE_NODES, broker_listen="127.0.0.1:0")
+    cluster.kill(3002)
+    result = remove(cluster, target, *options, through=through)
+    assert "lacks voter 3002 " in expect_error_line(result)
+    assert result.out == ""
+    assert list_changes(cluster) == []
+
+    assert remove(cluster, 3002, *options, through=through).code == 0
+
+
+def test_simulated_voters_count_as_live(make_mock_cluster):
+    cluster = make_mock_cluster(nodes="3000=4.4", voters="3000,3001,3002")
+    assert remove(cluster, 3001).code == 0
+
+
+@pytest.mark.usefixtures("short_guard_waits")
+@pytest.mark.parametrize(
+    "voter_state",
+    [{"lastFetchTimestamp": 1_800_000_000_000}, {"lastCaughtUpTimestamp": 0}],
+    ids=["last fetch is recent but does not advance", "voters fetch but lag"],
+)
+def test_voter_counts_only_if_it_fetches_again_and_is_caught_up(make_mock_cluster, voter_state):
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    cluster.fault("DescribeQuorum", times="always", edit={"topics": {"partitions": {"currentVoters": voter_state}}})
+    assert "lacks voter 3002 " in expect_error_line(remove(cluster, 3001))
+
+
+def test_removal_waits_for_the_first_fetches_after_an_election(make_mock_cluster):
+    cluster = make_mock_cluster(nodes=THREE_NODES)
+    never_fetched = {"lastFetchTimestamp": -1, "lastCaughtUpTimestamp": -1, "logEndOffset": -1}
+    cluster.fault("DescribeQuorum", times=4, edit={"topics": {"partitions": {"currentVoters": never_fetched}}})
+    assert remove(cluster, 3001).code == 0
+
+
+def test_removal_goes_on_with_a_warning_if_the_quorum_cannot_be_read(make_mock_cluster):
+    cluster = make_mock_cluster(
+        nodes=THREE_NODES, fault="DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED times=always"
+    )
+    code, out, err = remove(cluster, 3001)
+    assert code == 0
+    assert out.startswith("Removed")
+    assert "warning: cannot check whether the remaining voters have a live majority: CLUSTER_AUTHORIZATION" in err
+
+
+@pytest.mark.usefixtures("short_guard_waits")
+def test_unregister_option_does_not_claim_to_have_deleted_a_marked_registration(make_mock_cluster):
+    cluster = make_mock_cluster(nodes="3000=4.2/patched", voters="3000,3001", register=["3001=4.2"])
+    code, out, _ = remove(cluster, 3001, "--unregister")
+    assert code == 0
+    assert "Controller 3001 is still registered" in out
+    assert "Unregistered" not in out

@@ -1,0 +1,151 @@
+"""Finds out whether a controller is in use before it is retired, and whether it is still registered afterwards.
+
+These reads work through controllers and through brokers. They need no more permission than the change itself, although
+further permissions make them more exact.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
+
+import trio
+
+from kafkaproto.client import fetch_activity
+from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, read_description
+from kafkaproto.client.endpoint_probe import VACATED, probe_endpoint
+from kafkaproto.client.errors import ClientError, GuardError, NotReadyError
+from kafkaproto.client.fetching_brokers import explains_fetches, read_roles, select_broker_addresses
+from kafkaproto.client.metadata_lag import wait_for_metadata
+from kafkaproto.client.quorum import QuorumAdmin
+from kafkaproto.client.quorum_info import QuorumInfo, Replica
+from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.messages import UnregisterControllerRequest
+from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
+from kafkaproto.protocol.releases import METADATA_VERSION
+
+FETCHING_REASON = "it is fetching from the leader, so it is running; stop it first"
+
+_READ_BACK_TIMEOUT_S = 10.0
+"""The time allowed for reading a registration back. The change has been made, whatever the read finds."""
+_PUBLISH_S = 1.0
+"""How long the active controller may go on listing a registration whose deletion it has committed."""
+_POLL_S = 0.1
+
+
+def reject_voter(quorum: QuorumInfo, controller_id: int) -> None:
+    """Raise ``GuardError`` if the controller is a voter, with the way to remove it."""
+    if all(voter.replica_id != controller_id for voter in quorum.voters):
+        return
+    role = "the active controller" if controller_id == quorum.leader_id else "a voter"
+    if quorum.is_dynamic:
+        raise GuardError(f"it is {role}; first remove it with kafka-metadata-quorum remove-controller")
+    raise GuardError(f"it is {role}; first remove it from {STATIC_VOTERS} on every node")
+
+
+class ControllerStatusAdmin(QuorumAdmin):
+    """Adds the reads around the retirement of a controller to the admin client."""
+
+    async def require_unregister_api(self) -> None:
+        """Raise ``UnsupportedByServerError`` unless the node that accepts changes advertises API key 94."""
+
+        async def attempt(deadline: float) -> None:
+            connection = await self._connect_for_writing(deadline)
+            connection.version_of(UnregisterControllerRequest)
+
+        await self._call_with_retries(attempt)
+
+    async def is_registered(self, controller_id: int) -> bool | None:
+        """Return whether the active controller lists this id, or ``None`` through brokers, which list no controller."""
+        if self._endpoint_type == BROKERS:
+            return None
+
+        async def attempt(deadline: float) -> bool:
+            connection = await self._connect_for_writing(deadline)
+            cluster = await read_description(connection, CONTROLLERS, deadline)
+            return cluster.node(controller_id) is not None
+
+        return await self._call_with_retries(attempt)
+
+    async def sees_registration_remain(self, controller_id: int) -> bool:
+        """Return whether the registration is seen to outlast UnregisterController. A failed read sees nothing."""
+        with trio.move_on_after(_READ_BACK_TIMEOUT_S), suppress(ClientError):
+            if self._endpoint_type == BROKERS:
+                return await self._call_with_retries(self._can_only_mark)
+
+            give_up_time = trio.current_time() + _PUBLISH_S
+            while await self.is_registered(controller_id):
+                if trio.current_time() >= give_up_time:
+                    return True
+                await trio.sleep(_POLL_S)
+        return False
+
+    async def _can_only_mark(self, deadline: float) -> bool:
+        """Return whether a broker shows a metadata.version that has no record for deleting a registration."""
+
+        def is_too_low(levels: Mapping[str, int]) -> bool:
+            return levels.get(METADATA_VERSION, CONTROLLER_UNREGISTRATION_LEVEL) < CONTROLLER_UNREGISTRATION_LEVEL
+
+        connection = await self._connect_for_writing(deadline)
+        if not is_too_low(connection.versions.finalized_features):
+            return False
+        # A plan unregisters right after it has raised the level, which this broker may not have applied yet.
+        quorum = await self._read_log_end(deadline)
+        try:
+            versions = await wait_for_metadata(connection, quorum.high_watermark, deadline)
+        except NotReadyError:
+            return False
+        return is_too_low(versions.finalized_features)
+
+    async def list_fetchers(self, quorum: QuorumInfo, node_id: int) -> list[Replica]:
+        """Return the observers with this id that go on fetching after ``quorum`` was described."""
+        if not quorum.is_fetching(node_id):
+            return []
+        # A node that has just stopped must not count.
+        await trio.sleep(fetch_activity.DETECTION_S)
+        before = await self.describe_metadata_quorum()
+        activity = await fetch_activity.watch_fetches(before, self.describe_metadata_quorum)
+        return [replica for replica in activity.after.observers if activity.find_fetching([replica], node_id)]
+
+    async def is_controller_among(self, fetchers: Sequence[Replica]) -> bool:
+        """Return whether one of these observers, which share an id, has the controller role.
+
+        Raises ``ClientError`` if they may be a broker, whose registration or roles cannot be read.
+        """
+        node_id = fetchers[0].replica_id
+        if self._endpoint_type == BROKERS:
+            broker = (await self.describe_cluster()).node(node_id)
+            if broker is None or len(fetchers) > 1:
+                return True
+            return CONTROLLER in await read_roles(self._discovery, node_id, [broker.address])
+
+        controller = (await self.describe_cluster()).node(node_id)
+        if controller is None:
+            # A running controller registers itself.
+            return False
+        try:
+            return await self._is_controller_by_log(fetchers)
+        except ClientError:
+            occupant = await probe_endpoint(
+                self._discovery.pool,
+                controller.address,
+                uses_tls=self._config.tls is not None,
+                node_id=node_id,
+                cluster_id=self.known_cluster_id,
+            )
+            if occupant in VACATED:
+                raise
+            return True
+
+    async def _is_controller_by_log(self, fetchers: Sequence[Replica]) -> bool:
+        """Look for the broker in the metadata log, since controllers list no brokers. That needs CLUSTER_ACTION."""
+        from kafkaproto.client.registrations import RegistrationReader, Registrations
+
+        node_id = fetchers[0].replica_id
+        async with RegistrationReader(**self._build_client_arguments()) as reader:
+            broker = (await reader.catch_up(Registrations())).brokers.get(node_id)
+        if broker is None or not explains_fetches(broker, fetchers):
+            return True
+        addresses = select_broker_addresses(self._discovery, node_id, broker.end_points)
+        return CONTROLLER in await read_roles(self._discovery, node_id, addresses)
