@@ -120,6 +120,18 @@ def format_option(name: str, value: str) -> tuple[str, ...]:
     return (name, value)
 
 
+def format_connection_options(arguments: argparse.Namespace) -> list[str]:
+    """Return the arguments by which another command reaches the same cluster as the one with these ``arguments``."""
+    values = [
+        ("--bootstrap-server", arguments.bootstrap_server),
+        ("--bootstrap-controller", arguments.bootstrap_controller),
+        ("--command-config", arguments.command_config),
+        *((CONNECT_TO, mapping) for mapping in arguments.connect_to),
+        (EXPECT_CLUSTER_ID, arguments.expect_cluster_id),
+    ]
+    return [argument for name, value in values if value is not None for argument in format_option(name, value)]
+
+
 def format_as_fallback(arguments: Sequence[str]) -> tuple[str, ...]:
     """Put ``--fallback`` before each connection option, so that an explicit option overrides it.
 

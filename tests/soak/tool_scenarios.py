@@ -121,7 +121,8 @@ SCENARIOS = {
         valid=lambda tools: tools.run_features("upgrade", "--release-version", "4.4"),
         # This would be a downgrade.
         invalid=lambda tools: tools.run_features("upgrade", "--release-version", "3.9"),
-        options=FINALIZED_AT_4_0,
+        # With a topic, a killed broker would stop the update, since its min.insync.replicas can no longer be read.
+        options=FINALIZED_AT_4_0 | {"topic": []},
     ),
     "downgrade a feature": Scenario(
         valid=lambda tools: tools.run_features("downgrade", "--feature", "transaction.version=1"),

@@ -6,7 +6,8 @@ import re
 from contextlib import contextmanager
 
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE, UNREGISTERS_CONTROLLERS
-from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION, is_since
+from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 
 from .execution import Executor
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR
@@ -97,6 +98,12 @@ def _check_prediction(cluster, target, causes):
     if causes is not None:
         assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
     dry_run = cluster.shell.run_features(f"upgrade --release-version {target} --dry-run")
+    if MIN_ISR in dry_run.stdout:
+        # Our tool has not asked Kafka, since eligible leader replicas could lower that config.
+        levels = upgrade_levels(target)
+        del levels[ELIGIBLE_LEADER_REPLICAS_VERSION]
+        features = " ".join(f"--feature {name}={level}" for name, level in levels.items())
+        dry_run = cluster.shell.run_features(f"upgrade {features} --dry-run")
     is_rejected = dry_run.returncode != 0
     assert is_rejected == report["blocked"], dry_run.stdout + dry_run.stderr
     # Kafka names a blocking node as in "Controller 3 only supports versions 1-19".

@@ -10,10 +10,12 @@ import trio
 
 from kafkaproto.client.errors import AdminError, ClientError, OutcomeUnknownError
 from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
+from kafkaproto.client.min_isr_reader import MinIsrAdmin
 from kafkaproto.constants import UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import KRAFT_VERSION
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
 from kafkaproto.tools.arguments import FAILURE
+from kafkaproto.tools.kafka.min_isr_check import check_min_isr
 from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, print_error
 
@@ -23,7 +25,7 @@ _RECHECK_TIMEOUT_S = 10.0
 _KEEP_VOTERS_ADVICE = "do not remove controller.quorum.voters: a static quorum can't elect a leader without it"
 
 
-async def update_features(admin: FeaturesAdmin, arguments: argparse.Namespace, tool: str) -> int:
+async def update_features(admin: MinIsrAdmin, arguments: argparse.Namespace, tool: str) -> int:
     """Apply ``arguments.levels``, print a line per feature, and return the exit code."""
     levels: dict[str, int] = dict(sorted(arguments.levels.items()))
     errors = await _send_updates(admin, arguments, levels, tool)
@@ -42,12 +44,14 @@ async def update_features(admin: FeaturesAdmin, arguments: argparse.Namespace, t
 
 
 async def _send_updates(
-    admin: FeaturesAdmin, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
+    admin: MinIsrAdmin, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
 ) -> dict[str, ClientError]:
     """Send the updates, and return the error of each feature that was not updated."""
     upgrade_type = _select_upgrade_type(arguments)
     levels_before = None
     try:
+        if upgrade_type is UpgradeType.UPGRADE and levels.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
+            await check_min_isr(admin, arguments, tool)
         if not arguments.dry_run:
             levels_before = (await admin.describe_features()).finalized_features
         updates = [FeatureUpdate(name, level, upgrade_type) for name, level in levels.items()]
@@ -154,7 +158,7 @@ def _format_target(verb: str, level: int) -> str:
 
 
 def _describe_error(error: ClientError) -> str:
-    if not isinstance(error, AdminError) or not error.server_message or error.outcome_unknown:
+    if not isinstance(error, AdminError) or not error.server_message or error.note or error.outcome_unknown:
         return one_line(str(error))
     # The controller's message for a rejected level is self-explanatory.
     if error.code == ErrorCode.INVALID_UPDATE_VERSION:

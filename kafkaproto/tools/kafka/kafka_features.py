@@ -1,7 +1,8 @@
 """``kafka-features`` with the options, output and exit codes of Kafka 4.4.0.
 
 An update prints a line per feature on stdout. Unlike Kafka's tool, it checks the response against the cluster's state:
-a rejected request may have changed a level, and an accepted kraft.version may have had no effect.
+a rejected request may have changed a level, and an accepted kraft.version may have had no effect. It also rejects an
+update that would lower min.insync.replicas.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client.features import FeaturesAdmin
+    from kafkaproto.client.min_isr_reader import MinIsrAdmin
     from kafkaproto.client.views import NodeApiVersions
 
 TOOL = "kafka-features"
@@ -35,7 +37,10 @@ that did change are reported. A rejection names the first blocking node:
                 kafka-cluster decommission-controller --controller-id ID below that (--reregister on stock Kafka).
                 A voter is removed from the quorum first, by kafka-metadata-quorum remove-controller.
   not registered  An id of controller.quorum.voters that no controller has registered under. Start that controller,
-                or take the id out of the setting on every node."""
+                or take the id out of the setting on every node.
+
+Enabling eligible.leader.replicas.version replaces the brokers' min.insync.replicas with one cluster-wide value. If that
+would lower a topic's value, nothing is sent, and the command that sets the cluster-wide value is printed."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -52,15 +57,22 @@ def main(argv: Sequence[str] | None = None) -> int:
     async def run() -> int:
         from kafkaproto.client.features import FeaturesAdmin
 
+        admin_class = FeaturesAdmin
+        if command is not _describe:
+            # Only an update needs this client, which is slower to import.
+            from kafkaproto.client.min_isr_reader import MinIsrAdmin
+
+            admin_class = MinIsrAdmin
+
         # Invalid levels are reported before anything is read or sent.
         select_levels: Callable[[argparse.Namespace], dict[str, int]] | None = arguments.check
         if select_levels is not None:
             arguments.levels = select_levels(arguments)
         config = load_config(arguments, TOOL)
-        async with FeaturesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with admin_class(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
-    return run_tool(TOOL, run, changes_cluster=command is _update)
+    return run_tool(TOOL, run, changes_cluster=command is not _describe)
 
 
 def build_parser() -> ToolParser:
@@ -231,7 +243,7 @@ def _check_not_empty(levels: dict[str, int], verb: str) -> None:
         raise ToolError(f"there is no feature to {verb}: give at least one")
 
 
-async def _update(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
+async def _update(admin: MinIsrAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.feature_updates import update_features
 
     return await update_features(admin, arguments, TOOL)

@@ -10,7 +10,8 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
+from itertools import pairwise
 from typing import NamedTuple
 
 from kafkaproto.constants import MIN_INSYNC_REPLICAS
@@ -66,7 +67,8 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     change = predict_min_isr(brokers, _find_dynamic_value(situation, ALL_BROKERS.name), leader_values)
     common_value = change.common_value
     if common_value is not None and change.results == {common_value}:
-        return MinIsr()
+        needs_pin = not change.is_cluster_wide and not _can_tool_read_values(situation)
+        return MinIsr(pin=common_value if needs_pin else None)
 
     warning = _describe_change(change)
     if change.overriding_ids:
@@ -79,6 +81,24 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     else:
         remedy = "give all brokers the same value"
     return MinIsr(safe=False, warning=f"{warning} The plan leaves this feature out; to include it, {remedy}.")
+
+
+def _can_tool_read_values(situation: Situation) -> bool:
+    """Return whether ``kafka-features`` can read what the planner has. If not, it asks for a cluster-wide value.
+
+    That tool has neither the nodes' files, nor separate client settings for brokers and controllers. Through the
+    controllers, it finds the brokers only in the metadata log.
+    """
+    connection = situation.facts.connection
+    if "--bootstrap-controller" in connection.options and isinstance(situation.facts.log, Unknown):
+        return False
+    has_same_settings = _find_config_file(connection.broker_options) == _find_config_file(connection.controller_options)
+    members = (*situation.broker_members, *situation.voting_members)
+    return has_same_settings and not any(member.config.is_from_file for member in members)
+
+
+def _find_config_file(options: Sequence[str]) -> str | None:
+    return next((value for name, value in pairwise(options) if name == "--command-config"), None)
 
 
 def _find_dynamic_value(situation: Situation, owner_name: str) -> Value | None:

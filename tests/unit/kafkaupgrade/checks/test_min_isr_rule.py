@@ -9,6 +9,7 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 from dataclasses import replace
 
 from kafkaupgrade.checks.rules import min_isr
+from kafkaupgrade.text.remedies import Connection
 from tests.unit.kafkaupgrade.clusters import build_cluster, edit_file
 from tests.unit.kafkaupgrade.situations import UNREADABLE, build_situation
 
@@ -24,3 +25,12 @@ def test_eligible_leader_replicas_are_left_out_while_a_file_changes_the_minimum(
     assert not effect.safe
     assert "(unknown on broker 4) with the active controller's static value (1). The plan leaves" in effect.warning
     assert "pass the --server-properties" in effect.warning
+
+
+def test_unchanged_value_is_set_cluster_wide_only_if_kafka_features_could_not_read_it():
+    facts = build_cluster("4.0", brokers=(4,))
+    from_file = facts.with_static_configs({4: replace(facts.get_static_config(4), is_from_file=True)})
+    separate_settings = replace(facts, connection=Connection(broker_options=("--command-config", "brokers.properties")))
+    without_log = replace(facts, log=UNREADABLE, connection=Connection(options=("--bootstrap-controller", "c:9093")))
+    clusters = (facts, from_file, separate_settings, without_log)
+    assert [min_isr.compare_min_isr(build_situation(each, target="4.1")).pin for each in clusters] == [None, 1, 1, 1]

@@ -1,0 +1,250 @@
+"""Reads the values of min.insync.replicas that enabling eligible leader replicas would replace.
+
+Only a node itself knows its static value. The dynamic values and the topics come from the brokers or, with bootstrap
+controllers, from the metadata log. A node is asked only if its value can matter.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
+from contextlib import suppress
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple, TypeVar
+
+import trio
+
+from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.cluster_description import BROKERS
+from kafkaproto.client.configs import ConfigsAdmin, Resource
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.controller_lookup import ControllerLookup
+from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.errors import ClientError
+from kafkaproto.client.features import FeaturesAdmin
+from kafkaproto.client.fetching_brokers import select_broker_addresses
+from kafkaproto.client.metadata_lag import wait_for_metadata
+from kafkaproto.client.node_configs import read_own_configs
+from kafkaproto.client.node_probe import ask_node, select_source
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.views import Node
+from kafkaproto.config.values import whole_number
+from kafkaproto.constants import (
+    DEFAULT_MIN_INSYNC_REPLICAS,
+    METADATA_TOPIC,
+    MIN_INSYNC_REPLICAS,
+    ConfigResourceType,
+    ConfigSource,
+)
+from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, BrokerValues, MinIsrChange, Value, predict_min_isr
+from kafkaproto.kraft.metadata import configs
+from kafkaproto.messages import (
+    DescribeConfigsRequest,
+    DescribeConfigsResponse,
+    DescribeLogDirsRequest,
+    DescribeLogDirsResponse,
+)
+from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
+from kafkaproto.protocol.addresses import Address
+
+if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
+
+T = TypeVar("T")
+
+_UNREAD = BrokerValues(dynamic=UNKNOWN, static=UNKNOWN)
+
+
+class MinIsrReading(NamedTuple):
+    """A possible fall of the value that topics inherit."""
+
+    change: MinIsrChange | None
+    """The values, or ``None`` if not even the brokers are known."""
+    is_cluster_wide: bool
+    """Whether a cluster-wide value is known to be set."""
+    failure: ClientError | None
+    """The first reason why a value is unknown."""
+
+
+class _NodeValues(NamedTuple):
+    own: BrokerValues
+    cluster_wide: Value | None
+
+
+class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ControllerLookup):
+    """Adds the prediction of a fall of min.insync.replicas to the admin client."""
+
+    async def find_min_isr_fall(self) -> MinIsrReading | None:
+        """Return what is known, or ``None`` if enabling eligible leader replicas lowers no topic's value."""
+        if self._endpoint_type == BROKERS:
+            return await self._read_through_brokers()
+        return await self._read_through_controllers()
+
+    async def _read_through_brokers(self) -> MinIsrReading | None:
+        # Every release that has the feature can list fenced brokers.
+        nodes = {node.id: node for node in (await self.describe_cluster(include_fenced_brokers=True)).nodes}
+        leader_id = None
+        end_offset = 0
+        with suppress(ClientError):
+            quorum = await self._call_with_retries(self._read_log_end)
+            leader_id, end_offset = quorum.leader_id, quorum.high_watermark
+
+        async def read_broker(node_id: int) -> _NodeValues:
+            async def read(connection: Connection, deadline: float) -> _NodeValues:
+                # A plan sets the cluster-wide value right before the update.
+                await wait_for_metadata(connection, end_offset, deadline)
+                return await _read_node(connection, node_id, deadline)
+
+            return await ask_node(self._discovery, BROKER, node_id, [nodes[node_id].address], read)
+
+        found, failures = await _read_concurrently(nodes, read_broker)
+        cluster_wide = next(iter(found.values())).cluster_wide if found else UNKNOWN
+        brokers = {node_id: found[node_id].own if node_id in found else _UNREAD for node_id in nodes}
+
+        leader_value: Value = found[leader_id].own.static if leader_id in found else UNKNOWN
+        change = predict_min_isr(brokers, cluster_wide, [leader_value])
+        if not change.may_lower or not await self._may_have_inheriting_topic(nodes):
+            return None
+        if leader_value == UNKNOWN and cluster_wide is None:
+            try:
+                async with await self.make_observer() as observer:
+                    leader_value = await _read_static_value(observer.discovery, CONTROLLER, observer.leader_id)
+                change = predict_min_isr(brokers, cluster_wide, [leader_value])
+            except ClientError as error:
+                failures.append(error)
+        return _conclude(change, failures)
+
+    async def _read_through_controllers(self) -> MinIsrReading | None:
+        try:
+            image = await self._read_image()
+        except ClientError as error:
+            return MinIsrReading(None, await self._has_cluster_wide_value(), failure=error)
+        if all(_find_dynamic(image, ConfigResourceType.TOPIC, name) is not None for name in image.topics.names()):
+            return None
+
+        cluster_wide = _find_dynamic(image, ConfigResourceType.BROKER, configs.ALL_BROKERS.name)
+        dynamic = {node_id: _find_dynamic(image, ConfigResourceType.BROKER, str(node_id)) for node_id in image.brokers}
+        leader_id = (await self.find_active_controller()).id
+        needed_ids = set()
+        if cluster_wide is None:
+            needed_ids = {leader_id, *(node_id for node_id, value in dynamic.items() if value is None)}
+            with suppress(ClientError):
+                # This tells the address book which nodes are voters.
+                await self.describe_metadata_quorum()
+
+        async def read_static(node_id: int) -> Value:
+            # A combined node has one value for both roles, and its broker listeners may need other client settings.
+            if node_id == leader_id or node_id in self._discovery.book.voter_ids:
+                return await _read_static_value(self._discovery, CONTROLLER, node_id)
+            addresses = select_broker_addresses(self._discovery, node_id, image.brokers[node_id].endpoints)
+            return await _read_static_value(self._discovery, BROKER, node_id, addresses)
+
+        static, failures = await _read_concurrently(needed_ids, read_static)
+        brokers = {node_id: BrokerValues(value, static.get(node_id, UNKNOWN)) for node_id, value in dynamic.items()}
+        return _conclude(predict_min_isr(brokers, cluster_wide, [static.get(leader_id, UNKNOWN)]), failures)
+
+    async def _read_image(self) -> Image:
+        # These modules are slow to import, and most commands do not need them.
+        from kafkaproto.client.remote_log import ImageConsumer
+        from kafkaproto.kraft.log_reading.errors import LoadError
+        from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
+
+        consumer = ImageConsumer(Path("the metadata log"), self._schema_set, report=None, unknown=UnknownRecords())
+        async with MetadataObserver(**self._build_client_arguments()) as observer:
+            try:
+                return (await consumer.catch_up(observer)).image
+            except LoadError as error:
+                raise ClientError(str(error)) from error
+
+    async def _has_cluster_wide_value(self) -> bool:
+        with suppress(ClientError):
+            entries = await self.describe_configs(Resource(ConfigResourceType.BROKER, configs.ALL_BROKERS.name))
+            return any(entry.name == MIN_INSYNC_REPLICAS for entry in entries)
+        return False
+
+    async def _may_have_inheriting_topic(self, brokers: Mapping[int, Node]) -> bool:
+        """Return whether a topic has no value of its own, or has configs that the brokers do not describe."""
+        names = set(await self.list_topics())
+        if await self._may_inherit(names):
+            return True
+
+        # Metadata omits the topics that the client may not describe, but the log directories have them.
+        async def list_hosted(node_id: int) -> set[str]:
+            return await ask_node(self._discovery, BROKER, node_id, [brokers[node_id].address], _list_hosted_topics)
+
+        hosted, _ = await _read_concurrently(brokers, list_hosted)
+        return await self._may_inherit(set().union(*hosted.values()) - names - {METADATA_TOPIC})
+
+    async def _may_inherit(self, topic_names: Collection[str]) -> bool:
+        if not topic_names:
+            return False
+        resources = [
+            DescribeConfigsResource(
+                resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=[MIN_INSYNC_REPLICAS]
+            )
+            for name in topic_names
+        ]
+        response = await self.request(DescribeConfigsRequest(resources=resources), DescribeConfigsResponse)
+        return not all(
+            any(config.config_source == ConfigSource.DYNAMIC_TOPIC_CONFIG for config in result.configs)
+            for result in response.results
+        )
+
+
+def _conclude(change: MinIsrChange, failures: Sequence[ClientError]) -> MinIsrReading | None:
+    if not change.may_lower:
+        return None
+    return MinIsrReading(change, change.is_cluster_wide, failure=next(iter(failures), None))
+
+
+async def _read_concurrently(
+    node_ids: Collection[int], read: Callable[[int], Awaitable[T]]
+) -> tuple[dict[int, T], list[ClientError]]:
+    """Return the result of each node that could be read by id, and the errors of the others in the order of ids."""
+    results: dict[int, T] = {}
+    failures: dict[int, ClientError] = {}
+
+    async def read_one(node_id: int) -> None:
+        try:
+            results[node_id] = await read(node_id)
+        except ClientError as error:
+            failures[node_id] = error
+
+    async with trio.open_nursery() as nursery:
+        for node_id in node_ids:
+            nursery.start_soon(read_one, node_id)
+    return results, [failures[node_id] for node_id in sorted(failures)]
+
+
+async def _read_node(connection: Connection, node_id: int, deadline: float) -> _NodeValues:
+    described = await read_own_configs(connection, [node_id], [MIN_INSYNC_REPLICAS], deadline, synonyms=True)
+
+    def select(source: ConfigSource) -> Value | None:
+        return _parse(select_source(described, source).get(MIN_INSYNC_REPLICAS))
+
+    static = select(ConfigSource.STATIC_BROKER_CONFIG) or int(DEFAULT_MIN_INSYNC_REPLICAS)
+    own = BrokerValues(dynamic=select(ConfigSource.DYNAMIC_BROKER_CONFIG), static=static)
+    return _NodeValues(own, cluster_wide=select(ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG))
+
+
+async def _read_static_value(
+    discovery: Discovery, role: str, node_id: int, addresses: Sequence[Address] | None = None
+) -> Value:
+    """Read a node's static value. The default ``addresses`` are those that the address book has."""
+
+    async def read(connection: Connection, deadline: float) -> Value:
+        return (await _read_node(connection, node_id, deadline)).own.static
+
+    return await ask_node(discovery, role, node_id, addresses or discovery.book.find_addresses(node_id), read)
+
+
+async def _list_hosted_topics(connection: Connection, deadline: float) -> set[str]:
+    response = await connection.request(DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse, deadline)
+    return {topic.name for directory in response.results for topic in directory.topics}
+
+
+def _find_dynamic(image: Image, resource_type: ConfigResourceType, name: str) -> Value | None:
+    return _parse(image.configs.get(configs.Resource(resource_type, name), {}).get(MIN_INSYNC_REPLICAS))
+
+
+def _parse(text: str | None) -> Value | None:
+    return None if text is None else whole_number(text.strip(), bits=32)
