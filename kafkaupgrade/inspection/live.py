@@ -23,7 +23,6 @@ from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.timestamps import FutureTimestamps
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.inspection import liveness
 from kafkaupgrade.inspection.binary_validation import BinaryValidation
 from kafkaupgrade.inspection.command_options import choose_registered_addresses
 from kafkaupgrade.inspection.coordinators import add_coordinators
@@ -34,6 +33,7 @@ from kafkaupgrade.inspection.listeners import add_listener_attempts
 from kafkaupgrade.inspection.log_follower import UnreadableLogError
 from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.log_inspection import LogInspection
+from kafkaupgrade.inspection.observations import LEADER_CHANGE
 from kafkaupgrade.inspection.partial_client import PartialClient, is_transient
 from kafkaupgrade.inspection.partial_inspection import PartialInspection
 from kafkaupgrade.inspection.probing import explain_failure
@@ -150,7 +150,7 @@ class ClusterInspector:
         """Return the facts of one leader epoch. See `inspect_cluster` for the errors."""
         facts = await self._observe()
         for _ in range(_MAX_OBSERVATIONS - 1):
-            if liveness.LEADER_CHANGE not in facts.gaps:
+            if LEADER_CHANGE not in facts.gaps:
                 break
             # A node looks dead until it has found the new leader.
             await trio.sleep(fetch_activity.WATCH_S)

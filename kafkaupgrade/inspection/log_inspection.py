@@ -25,12 +25,12 @@ from kafkaupgrade.inspection import file_facts
 from kafkaupgrade.inspection.command_options import add_connection, choose_registered_addresses, list_matching_addresses
 from kafkaupgrade.inspection.config_history import add_config_history
 from kafkaupgrade.inspection.inspection_state import InspectionState
-from kafkaupgrade.inspection.liveness import LEADER_CHANGE
 from kafkaupgrade.inspection.log_directories import add_directories, select_online_replicas
 from kafkaupgrade.inspection.log_facts import describe_log, supply_levels
 from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.node_files import NodeFile
 from kafkaupgrade.inspection.observations import (
+    LEADER_CHANGE,
     NEEDS_DESCRIBE,
     Responses,
     add_node_states,

@@ -19,6 +19,10 @@ from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.wording import format_names
 
+LEADER_CHANGE = Gap(
+    "the state of the nodes", Unknown("the leader changed during each inspection"), affects_stop_safety=True
+)
+"""The gap of an inspection that spans an election. What it saw before may have ended, the old leader above all."""
 NEEDS_DESCRIBE = Unknown("that needs DESCRIBE permission on the cluster")
 _NEEDS_DESCRIBE_CONFIGS = Unknown(
     "the node did not describe them, which needs DESCRIBE_CONFIGS permission; or pass --server-properties"

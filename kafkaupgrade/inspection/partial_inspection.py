@@ -33,8 +33,8 @@ from kafkaupgrade.inspection.command_options import add_connection
 from kafkaupgrade.inspection.confluent_server import UNSUPPORTED_REASON, is_confluent_server
 from kafkaupgrade.inspection.inspection_state import InspectionState
 from kafkaupgrade.inspection.level_evidence import add_proven_levels, request_dry_run
-from kafkaupgrade.inspection.liveness import LEADER_CHANGE
 from kafkaupgrade.inspection.observations import (
+    LEADER_CHANGE,
     NEEDS_DESCRIBE,
     Responses,
     add_node_states,

@@ -321,7 +321,7 @@ class _Planner:
             about = f"Keep {MIN_INSYNC_REPLICAS} at {min_isr} by setting it cluster-wide."
             outcome = transitions.alter_configs(self._situation.facts, {ALL_BROKERS: changes})
             change = ConfigChange((ALL_BROKERS,), changes)
-            reason = "The new feature levels would otherwise change it."
+            reason = "The new feature levels could otherwise change it."
             step = Step(command, about, phase=Phase.FINALIZE, config_change=change, reason=reason)
             yield self._simulation.apply_step(step, outcome)
 
