@@ -98,16 +98,15 @@ async def confirm_unregistration(admin: ControllerStatusAdmin, controller_id: in
 def _skip_if_quorum_is_unreadable(tool: str, subject: str) -> Iterator[None]:
     """Turn a failed or denied DescribeQuorum into a warning.
 
-    Any other error, such as an unreachable cluster, would also fail the change. So it is raised, and the change is not
-    sent unchecked to a cluster that has come back in the meantime.
+    Any other error, such as an unreachable cluster or a quorum without a leader, would also fail the change. So it is
+    raised, and the change is not sent unchecked to a cluster that has come back in the meantime.
     """
     try:
         yield
     except ClientError as error:
-        cause = error.last if isinstance(error, DeadlineError) else error
-        is_denied = isinstance(cause, AdminError) and cause.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        if getattr(cause, "api", None) != _API and not is_denied:
+        is_denied = isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        if isinstance(error, DeadlineError) or (getattr(error, "api", None) != _API and not is_denied):
             raise
         # A cluster without DescribeQuorum has no quorum to endanger.
-        if not isinstance(cause, UnsupportedByServerError):
+        if not isinstance(error, UnsupportedByServerError):
             print_error(tool, f"warning: cannot check {subject}: {error}")

@@ -190,6 +190,19 @@ def test_removal_waits_for_the_first_fetches_after_an_election(make_mock_cluster
     assert remove(cluster, 3001).code == 0
 
 
+@pytest.mark.parametrize("options", [(), ("--dry-run",)], ids=["plain", "dry run"])
+def test_removal_is_not_sent_while_the_quorum_has_no_leader(make_mock_cluster, tmp_path, options):
+    cluster = make_mock_cluster(nodes=THREE_NODES, fault="DescribeQuorum error=NOT_LEADER_OR_FOLLOWER times=always")
+    settings = tmp_path / "client.properties"
+    settings.write_text("default.api.timeout.ms=300\nrequest.timeout.ms=300\n")
+    target = ("-i", 3001, f"-d={find_directory_id(cluster, 3001)}")
+    connection = ("--bootstrap-controller", cluster.bootstrap, "--command-config", settings)
+    result = run(main, *connection, "remove-controller", *target, *options)
+    assert (result.code, result.out) == (1, "")
+    assert "NOT_LEADER_OR_FOLLOWER" in result.err
+    assert list_changes(cluster) == []
+
+
 def test_removal_goes_on_with_a_warning_if_the_quorum_cannot_be_read(make_mock_cluster):
     cluster = make_mock_cluster(
         nodes=THREE_NODES, fault="DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED times=always"
