@@ -51,6 +51,8 @@ class Goal:
     """How many brokers may restart at once, if they share no partition."""
     largest_batches: Mapping[str | None, int] = field(default_factory=dict, compare=False)
     """The most brokers that have restarted at once so far, by the release that they got, if any."""
+    is_for_apply: bool = False
+    """Whether ``apply`` carries out the plan, with the admin client instead of the printed commands."""
 
     def __post_init__(self) -> None:
         # The sets are copied, so that a later change to the caller's sets does not change the goal.

@@ -67,7 +67,7 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     change = predict_min_isr(brokers, _find_dynamic_value(situation, ALL_BROKERS.name), leader_values)
     common_value = change.common_value
     if common_value is not None and change.results == {common_value}:
-        needs_pin = not change.is_cluster_wide and not _can_tool_read_values(situation)
+        needs_pin = not (change.is_cluster_wide or situation.goal.is_for_apply or _can_tool_read_values(situation))
         return MinIsr(pin=common_value if needs_pin else None)
 
     warning = _describe_change(change)

@@ -53,7 +53,7 @@ def plan_remainder(facts: ClusterFacts, goal: Goal, state: State) -> Observation
         {node_id: _supersede_file(facts.get_static_config(node_id)) for node_id in state.restarted_ids}
     )
     restarted_ids = frozenset(state.restarted_ids) - _find_replaced_nodes(facts, goal, state)
-    plan = plan_upgrade(facts, replace(goal, restarted=restarted_ids))
+    plan = plan_upgrade(facts, replace(goal, restarted=restarted_ids, is_for_apply=True))
     return Observation(plan, list_actions(plan, state.used_permits))
 
 

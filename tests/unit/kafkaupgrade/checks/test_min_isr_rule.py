@@ -8,7 +8,10 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 from dataclasses import replace
 
+from kafkaupgrade import Goal, plan_upgrade
 from kafkaupgrade.checks.rules import min_isr
+from kafkaupgrade.rollout.loop.observation import plan_remainder
+from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.text.remedies import Connection
 from tests.unit.kafkaupgrade.clusters import build_cluster, edit_file
 from tests.unit.kafkaupgrade.situations import UNREADABLE, build_situation
@@ -34,3 +37,11 @@ def test_unchanged_value_is_set_cluster_wide_only_if_kafka_features_could_not_re
     without_log = replace(facts, log=UNREADABLE, connection=Connection(options=("--bootstrap-controller", "c:9093")))
     clusters = (facts, from_file, separate_settings, without_log)
     assert [min_isr.compare_min_isr(build_situation(each, target="4.1")).pin for each in clusters] == [None, 1, 1, 1]
+
+
+def test_apply_does_not_set_an_unchanged_value_for_the_sake_of_kafka_features():
+    facts = build_cluster("4.0", brokers=(4,))
+    facts = replace(facts, connection=Connection(broker_options=("--command-config", "brokers.properties")))
+    goal = Goal(release_version="4.1")
+    plans = (plan_upgrade(facts, goal), plan_remainder(facts, goal, State(cluster_id=facts.cluster_id)).plan)
+    assert [any("min.insync.replicas=1" in step.command for step in plan.steps) for plan in plans] == [True, False]
