@@ -15,6 +15,7 @@ from kafkaproto.tools.output_format import format_ids
 from kafkaproto.tools.runner import print_error
 
 _ENABLING = f"enabling {ELIGIBLE_LEADER_REPLICAS_VERSION}"
+_PLACEHOLDER = "VALUE"
 
 
 async def check_min_isr(admin: MinIsrAdmin, arguments: argparse.Namespace, tool: str) -> None:
@@ -46,17 +47,21 @@ def _describe_fall(change: MinIsrChange, arguments: argparse.Namespace) -> str:
     return (
         f"Nothing was sent, since {_ENABLING} would lower {MIN_INSYNC_REPLICAS} ({_describe_values(change)}) to "
         f"{result} for the topics that do not set it. If you want {result}, {lower_way}. "
-        f"Otherwise, first run: {_format_command(change, arguments)}"
+        f"To give every broker the highest value instead, first run: {_format_command(change, arguments)}"
     )
 
 
 def _describe_doubt(reading: MinIsrReading, arguments: argparse.Namespace) -> str:
     values = "" if reading.change is None else f" ({_describe_values(reading.change)})"
+    placeholder = (
+        "" if _find_highest_value(reading.change) is not None else f" with that value in place of {_PLACEHOLDER}"
+    )
     return (
         f"Nothing was sent, since {_ENABLING} may lower {MIN_INSYNC_REPLICAS}{values} to the active controller's "
         f"static value, and a value cannot be read: {str(reading.failure).rstrip('. ')}. "
         "The update goes on once it can read a cluster-wide value, which needs DESCRIBE_CONFIGS permission on the "
-        f"cluster. To set the value that the brokers use, run: {_format_command(reading.change, arguments)}"
+        f"cluster. To set the value that the brokers use, run this{placeholder}: "
+        f"{_format_command(reading.change, arguments)}"
     )
 
 
@@ -64,11 +69,15 @@ def _describe_values(change: MinIsrChange) -> str:
     return "; ".join(f"{value} on {format_ids('broker', ids)}" for value, ids in change.brokers_by_value.items())
 
 
+def _find_highest_value(change: MinIsrChange | None) -> str | None:
+    if change is None or UNKNOWN in change.brokers_by_value:
+        return None
+    return str(max(change.brokers_by_value))
+
+
 def _format_command(change: MinIsrChange | None, arguments: argparse.Namespace) -> str:
     """Return the command that sets the brokers' highest value cluster-wide, with a placeholder if that is unknown."""
-    value = "VALUE"
-    if change is not None and UNKNOWN not in change.brokers_by_value:
-        value = str(max(change.brokers_by_value))
+    value = _find_highest_value(change) or _PLACEHOLDER
     entity = ["--entity-type", "brokers", "--entity-default"]
     alteration = ["--alter", *entity, "--add-config", f"{MIN_INSYNC_REPLICAS}={value}"]
     return shlex.join(["kafka-configs", *format_connection_options(arguments), *alteration])
