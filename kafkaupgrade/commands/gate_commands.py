@@ -40,7 +40,9 @@ def add_stop_options(parser: argparse.ArgumentParser) -> None:
     parser.set_defaults(stable_for=0.0)
     _add_id_option(parser, "--node-id", "the broker or controller to stop; several are judged together", required=True)
     parser.add_argument(
-        "--require-healthy", action="store_true", help="pass only if all other nodes pass kafka-upgrade health"
+        "--require-healthy",
+        action="store_true",
+        help="pass only if all other nodes pass kafka-upgrade health, except for a loss that this stop cannot spread",
     )
     parser.add_argument(
         "--accept-unavoidable",

@@ -132,8 +132,7 @@ class _StoredState:
         """The assumption that an unreadable default file has no losses."""
         path = Path(DEFAULT_STATE_FILE if given_path is None else given_path)
         try:
-            if self._is_given or path.exists():
-                self._state = _read_state(path)
+            self._state = _read_state(path, is_required=self._is_given)
         except RolloutError as error:
             if self._is_given:
                 raise
@@ -152,11 +151,16 @@ class _StoredState:
         raise RolloutError(f"{STATE_FILE} is for cluster {cluster_id}, not {facts.cluster_id}")
 
 
-def _read_state(path: Path) -> State:
+def _read_state(path: Path, *, is_required: bool) -> State:
+    try:
+        path.stat()
+    except OSError as error:
+        # To a run, a missing file is a new rollout. A missing file that a gate was given would hide each known loss.
+        if isinstance(error, FileNotFoundError) and not is_required:
+            return State()
+        raise RolloutError(f"{STATE_FILE} {path}: {error.strerror}") from None
+
     # The table imports every check of a run, which a gate without a state file does not need.
     from kafkaupgrade.rollout.verification.check_table import RECORD_TYPES
 
-    # To a run, a missing file is a new rollout. Here it would hide each known loss.
-    if not path.exists():
-        raise RolloutError(f"{STATE_FILE} {path}: no such file")
     return Journal.open(path, RECORD_TYPES, is_dry_run=True).state

@@ -7,7 +7,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS
@@ -73,12 +73,11 @@ class _ListReview:
         situation = self._situation
         running_list = read_list(member.config.current)
         next_list = read_list(member.config.next)
-        is_edited = not isinstance(next_list, Unknown) and next_list != running_list
-        next_finding = None
-        if is_edited and not isinstance(next_list, Unknown):
-            next_finding = self._report(member, next_list, is_next=True)
-        if next_finding is not None:
-            yield next_finding
+        is_replaced = False
+        if not isinstance(next_list, Unknown) and next_list != running_list:
+            is_replaced = self._search.judge(member.node_id, next_list) is not Reach.NONE
+            if next_finding := self._report(member, next_list, is_next=True):
+                yield next_finding
 
         if member.node_id in situation.stopped_ids or (member.is_down and situation.is_gate):
             return
@@ -89,8 +88,8 @@ class _ListReview:
         if finding is None:
             if member.config.is_from_file and not situation.is_copy:
                 yield from self._assume(member, _ONLY_FILE)
-        elif is_edited and next_finding is None and self._is_restarted(member.node_id):
-            advice = Advice.of("its file corrects that, and the plan restarts it before the leader")
+        elif is_replaced and self._is_restarted(member.node_id):
+            advice = Advice.of("its file replaces that list, and the plan restarts it before the leader")
             yield Finding(Severity.WARNING, finding.text, advice)
         else:
             yield finding
@@ -115,23 +114,27 @@ class _ListReview:
             )
             return Finding(Severity.WARNING, text, advice)
 
-        controllers = format_names("controller", self._search.list_controllers(member.node_id, bootstrap_list))
+        listed_ids = self._search.list_controllers(member.node_id, bootstrap_list)
         text = (
-            f"{subject} names only {controllers}, of which none could tell it the next leader. "
+            f"{subject} names only {format_names('controller', listed_ids)}, so it does not lead to the next leader. "
             "A broker that cannot find the leader is fenced."
         )
         if is_next:
             finding = Finding(Severity.WARNING, text, Advice.of(f"set {self._correction} before that node restarts"))
             return replace(finding, severity=Severity.HAZARD) if self._is_restarted(member.node_id) else finding
-        return self._report_stranding(text)
+        return self._report_stranding(text, listed_ids)
 
-    def _report_stranding(self, text: str) -> Finding:
+    def _report_stranding(self, text: str, listed_ids: Sequence[int]) -> Finding:
         situation = self._situation
-        remedy = f"set {self._correction} and restart each such node {AFTER_STOP_GATE}, before the leader changes"
+        remedy = f"before the leader changes, set {self._correction} and restart each such node {AFTER_STOP_GATE}"
+        # Only a registration shows that an address is dead, and a plan may delete it.
+        left_ids = [node_id for node_id in listed_ids if node_id not in situation.members]
+        if left_ids:
+            remedy += f". Do that before you unregister {format_names('controller', left_ids)}"
         if not self._stops_leader:
-            # A rolling restart that has passed the leader must go on, since it may be correcting these very lists.
-            has_restarts = bool(situation.goal.updates) or situation.goal.restart_all
-            return Finding(Severity.WARNING, text, Advice.of(remedy), is_choice=not has_restarts)
+            # A rollout that has passed the leader must go on, although it has made a listed voter the new leader.
+            is_rollout = bool(situation.goal.updates) or situation.goal.restart_all
+            return Finding(Severity.WARNING, text, Advice.of(remedy), is_choice=bool(left_ids) or not is_rollout)
 
         options = f"{ACCEPT_BOOTSTRAP_SERVERS} to ok-to-stop"
         if not situation.is_gate:

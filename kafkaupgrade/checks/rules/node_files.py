@@ -54,7 +54,9 @@ _BROKER_PLACEMENT_SETTINGS = (*_PLACEMENT_SETTINGS, INTER_BROKER_LISTENER, INTER
 
 _OMITTED = Unknown("the running node has it, but its file does not; pass the whole file")
 _ONLY_FILE = Unknown("a file does not show whether it was edited since the last start", inherent=True)
-_EDITED = Unknown("its file differs from what it runs with; apply that change in a restart of its own")
+_EDITED = Unknown(
+    "its file differs from what it runs with; apply that change in a restart of its own, with apply --restart-all"
+)
 _EDITED_FOR_RESTART = Unknown(
     "its file differs from what it runs with, and only the restart can show the result. To go on, check that edit "
     "yourself, and give apply --accept risk=files_keep_directories_and_listeners"

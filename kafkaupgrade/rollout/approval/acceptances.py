@@ -105,7 +105,7 @@ class Acceptances:
         yield from self._iter_edits("The run alters the dynamic", [action for action in actions if not action.restart])
 
     def _iter_unchecked(self, findings: Sequence[Finding]) -> Iterator[MissingAcceptance]:
-        """A fact that no access could show is accepted as a risk of its own, so that no other gap passes with it."""
+        """Yield the acceptances of what was not checked. What only a restart can show is a risk of its own."""
         if not all(finding.is_choice for finding in findings):
             yield MissingAcceptance(_INCOMPLETE, 'The report is incomplete: see "Not checked".')
             return

@@ -217,3 +217,16 @@ def test_advice_for_another_stopped_broker_names_no_list(facts):
     (down,) = check_health(facts).blockers
 
     assert replace(down, advice=None) == down
+
+
+def test_plan_that_may_delete_the_registration_of_a_listed_controller_needs_a_decision():
+    for assessment in (plan(build("c9:9093"), "4.4"), plan(build("c9:9093"), "4.4", gone={9})):
+        assert assessment.triage.readiness == "needs a decision"
+        assert "before you unregister controller 9" in describe_finding(assessment.triage.decisions[0])
+    assert plan(build("c1:9093"), "4.4").is_ready
+
+
+def test_file_that_replaces_a_stale_list_by_a_service_name_lets_the_roll_begin():
+    assessment = roll(edit_file(build("c9:9093"), BROKER, {BOOTSTRAP_SERVERS: "controllers.kafka.svc:9093"}))
+
+    assert (assessment.is_ready, summarize(assessment)) == (True, ["restart 7, 2, 3, 1"])

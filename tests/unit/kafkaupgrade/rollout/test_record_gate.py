@@ -251,9 +251,21 @@ async def test_invalid_default_state_file_is_reported_and_fails_no_gate(tmp_path
     assert "kafka-upgrade-state.json is invalid" in str(report["assumptions"])
 
 
+@virtually
+async def test_inaccessible_default_state_file_is_reported_and_fails_no_gate(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    # Permissions would not stop root.
+    (tmp_path / "kafka-upgrade-state.json").symlink_to("kafka-upgrade-state.json")
+    async with serve_logs(tmp_path, LED) as (cluster, _):
+        report = await run_gate(cluster)
+
+    assert report["outcome"] == "passed"
+    assert "kafka-upgrade-state.json: Too many levels" in str(report["assumptions"])
+
+
 @pytest.mark.parametrize(
     ("path", "message"),
-    [("missing.json", "--state-file missing.json: no such file"), ("empty.json", "--state-file empty.json is invalid")],
+    [("missing.json", "--state-file missing.json: No such file"), ("empty.json", "--state-file empty.json is invalid")],
 )
 def test_unusable_state_file_is_an_error(tmp_path, monkeypatch, capsys, path, message):
     monkeypatch.chdir(tmp_path)
