@@ -1,16 +1,18 @@
-"""Measures the gates of ``kafka-upgrade``: the bytes that waiting reads, and the time that ``health`` takes."""
+"""Measures the gates of ``kafka-upgrade``: the cost of waiting, of keeping records, and of ``health``."""
 
 import io
 import tempfile
 import time
 from contextlib import redirect_stderr, redirect_stdout
 from pathlib import Path
+from typing import NamedTuple
 from unittest import mock
 
 import trio
 
 from kafkaproto.protocol.releases import RELEASES
 from kafkaupgrade.commands import kafka_upgrade
+from kafkaupgrade.facts.gate_terms import NO_KEEP_RECORDS
 from tests.bench.rows import Row
 from tests.bench.server_process import start_mock
 from tests.bench.targets import Target
@@ -40,6 +42,7 @@ _PARTITIONS_PER_TOPIC = 10
 
 def measure_rows(rounds):
     yield _measure_waiting()
+    yield from _measure_comparison()
     yield run_virtually(_measure_health, rounds)
 
 
@@ -54,7 +57,40 @@ def _measure_waiting():
 
 
 def _measure_received_mb(address, *, wait_s):
-    """Ask to stop the only voter of three that runs, and return what the tool reads from all its connections."""
+    """Ask to stop the only voter of three that runs, and return what the tool reads."""
+    arguments = [OK_TO_STOP, f"--bootstrap-controller={address}", f"--node-id={LEADER_ID}", f"--wait={wait_s}"]
+    cost = _measure_cost(arguments, _BLOCKED_EXIT_CODE)
+    # A gate that gave up early would look cheap.
+    assert cost.wall_s >= wait_s
+    return cost.received_mb
+
+
+def _measure_comparison():
+    """Yield the cost of both gates on three brokers that have all partitions, against that without the comparison."""
+    topics = [f"--topic=topic-{number}:1000:3" for number in range(PARTITION_COUNT // 1000)]
+    # Retention has moved each first offset, so that a comparison must also ask the leaders.
+    trimmed = 'ListOffsets times=always edit={"topics": {"partitions": {"offset": 100}}}'
+    with start_mock("--nodes", "1=4.4,2=4.4,3=4.4", *topics, "--fault", trimmed) as server:
+        for gate in ([HEALTH], [OK_TO_STOP, "--node-id=2"]):
+            arguments = [*gate, f"--bootstrap-controller={server.controller_address}"]
+            costs = [(_measure_cost(arguments), _measure_cost([*arguments, NO_KEEP_RECORDS])) for _ in range(3)]
+            title = f"{gate[0]}, {PARTITION_COUNT:,} partitions"
+            for unit, field in (("s", "cpu_s"), ("MB", "received_mb")):
+                default, without = (min(getattr(cost, field) for cost in series) for series in zip(*costs, strict=True))
+                yield Row(
+                    title, unit, default, without, against=NO_KEEP_RECORDS, case=f"{title} {unit}", operation=PART
+                )
+
+
+class _Cost(NamedTuple):
+    """What one gate has used. The mock is another process, so the CPU time is the tool's alone."""
+
+    cpu_s: float
+    wall_s: float
+    received_mb: float
+
+
+def _measure_cost(arguments, expected_exit_code=0):
     sizes = []
     receive_some = trio.SocketStream.receive_some
 
@@ -63,19 +99,17 @@ def _measure_received_mb(address, *, wait_s):
         sizes.append(len(data))
         return data
 
-    arguments = [OK_TO_STOP, f"--bootstrap-controller={address}", f"--node-id={LEADER_ID}", f"--wait={wait_s}"]
     output = io.StringIO()
-    start_s = time.monotonic()
+    start_cpu_s, start_s = time.process_time(), time.monotonic()
     with (
         mock.patch.object(trio.SocketStream, "receive_some", record_size),
         redirect_stdout(output),
         redirect_stderr(output),
     ):
         exit_code = kafka_upgrade.main(arguments)
-    # A gate that gave up early would look cheap.
-    assert exit_code == _BLOCKED_EXIT_CODE, output.getvalue()
-    assert time.monotonic() - start_s >= wait_s, output.getvalue()
-    return sum(sizes) / 10**6
+    assert exit_code == expected_exit_code, output.getvalue()
+    assert "first offsets" not in output.getvalue(), output.getvalue()
+    return _Cost(time.process_time() - start_cpu_s, time.monotonic() - start_s, sum(sizes) / 10**6)
 
 
 async def _measure_health(rounds):
