@@ -20,6 +20,7 @@ import trio
 from kafkaproto.client.arguments import ArgumentTypeError
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.errors import (
+    TIMED_OUT,
     AdminError,
     AuthenticationError,
     ConnectionClosedError,
@@ -261,7 +262,7 @@ class Connection:
         except BaseException as error:
             await self.aclose()
             if isinstance(error, trio.TooSlowError):
-                raise ConnectionLostError(self.address, api, "timed out") from None
+                raise ConnectionLostError(self.address, api, TIMED_OUT) from None
             if isinstance(error, ProtocolError):
                 error.api = api
             raise

@@ -6,6 +6,9 @@ from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 
+TIMED_OUT = "timed out"
+"""The ``reason`` of a `ConnectionLostError` whose response did not arrive in time."""
+
 
 class ClientError(KafkaProtoError):
     """Base class of all client errors."""

@@ -10,7 +10,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from kafkaproto.client.controller_status import FETCHING_REASON, ControllerStatusAdmin, reject_voter
-from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, GuardError, UnsupportedByServerError
+from kafkaproto.client.errors import (
+    TIMED_OUT,
+    AdminError,
+    ClientError,
+    ConnectionLostError,
+    DeadlineError,
+    GuardError,
+    UnsupportedByServerError,
+)
 from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.quorum import QuorumAdmin
 from kafkaproto.kraft.metadata.quorum import count_majority
@@ -96,7 +104,7 @@ async def confirm_unregistration(admin: ControllerStatusAdmin, controller_id: in
 
 @contextmanager
 def _skip_if_quorum_is_unreadable(tool: str, subject: str) -> Iterator[None]:
-    """Turn a failed or denied DescribeQuorum into a warning.
+    """Turn a DescribeQuorum that is denied, rejected or cut off into a warning.
 
     Any other error, such as an unreachable cluster or a quorum without a leader, would also fail the change. So it is
     raised, and the change is not sent unchecked to a cluster that has come back in the meantime.
@@ -104,9 +112,17 @@ def _skip_if_quorum_is_unreadable(tool: str, subject: str) -> Iterator[None]:
     try:
         yield
     except ClientError as error:
-        is_denied = isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        if isinstance(error, DeadlineError) or (getattr(error, "api", None) != _API and not is_denied):
+        cause = error.last if isinstance(error, DeadlineError) else error
+        is_denied = isinstance(cause, AdminError) and cause.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
+        if _suggests_no_leader(cause) or (getattr(cause, "api", None) != _API and not is_denied):
             raise
         # A cluster without DescribeQuorum has no quorum to endanger.
-        if not isinstance(error, UnsupportedByServerError):
+        if not isinstance(cause, UnsupportedByServerError):
             print_error(tool, f"warning: cannot check {subject}: {error}")
+
+
+def _suggests_no_leader(error: ClientError) -> bool:
+    """Without a leader, a controller returns a retriable error, and a broker holds the request."""
+    if isinstance(error, ConnectionLostError):
+        return error.reason == TIMED_OUT
+    return isinstance(error, AdminError) and error.retriable

@@ -191,15 +191,17 @@ def test_removal_waits_for_the_first_fetches_after_an_election(make_mock_cluster
 
 
 @pytest.mark.parametrize("options", [(), ("--dry-run",)], ids=["plain", "dry run"])
-def test_removal_is_not_sent_while_the_quorum_has_no_leader(make_mock_cluster, tmp_path, options):
-    cluster = make_mock_cluster(nodes=THREE_NODES, fault="DescribeQuorum error=NOT_LEADER_OR_FOLLOWER times=always")
+@pytest.mark.parametrize("limit", ["default.api.timeout.ms=300", "retries=0"])
+@pytest.mark.parametrize(("effect", "cause"), [("error=NOT_LEADER_OR_FOLLOWER", "NOT_LEADER"), ("hold", "timed out")])
+def test_removal_is_not_sent_while_the_quorum_has_no_leader(make_mock_cluster, tmp_path, options, limit, effect, cause):
+    cluster = make_mock_cluster(nodes=THREE_NODES, fault=f"DescribeQuorum {effect} times=always")
     settings = tmp_path / "client.properties"
-    settings.write_text("default.api.timeout.ms=300\nrequest.timeout.ms=300\n")
+    settings.write_text(f"request.timeout.ms=300\n{limit}")
     target = ("-i", 3001, f"-d={find_directory_id(cluster, 3001)}")
     connection = ("--bootstrap-controller", cluster.bootstrap, "--command-config", settings)
     result = run(main, *connection, "remove-controller", *target, *options)
     assert (result.code, result.out) == (1, "")
-    assert "NOT_LEADER_OR_FOLLOWER" in result.err
+    assert cause in result.err
     assert list_changes(cluster) == []
 
 
