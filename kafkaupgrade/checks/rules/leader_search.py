@@ -7,8 +7,7 @@ The docstring of a rule is output: reports quote it as the reason for the rule.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import replace
+from collections.abc import Iterator
 
 from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS
 from kafkaupgrade.checks.bootstrap_lists import (
@@ -119,22 +118,23 @@ class _ListReview:
             f"{subject} names only {format_names('controller', listed_ids)}, so it does not lead to the next leader. "
             "A broker that cannot find the leader is fenced."
         )
-        if is_next:
-            finding = Finding(Severity.WARNING, text, Advice.of(f"set {self._correction} before that node restarts"))
-            return replace(finding, severity=Severity.HAZARD) if self._is_restarted(member.node_id) else finding
-        return self._report_stranding(text, listed_ids)
+        have_all_left = self._situation.members.keys().isdisjoint(listed_ids)
+        if have_all_left:
+            text += " Correct the list before you unregister a controller of it, since only a registration shows this."
+        if not is_next:
+            return self._report_stranding(text, have_all_left=have_all_left)
+        advice = Advice.of(f"set {self._correction} before that node restarts")
+        if self._is_restarted(member.node_id):
+            return Finding(Severity.HAZARD, text, advice)
+        return Finding(Severity.WARNING, text, advice, is_choice=have_all_left)
 
-    def _report_stranding(self, text: str, listed_ids: Sequence[int]) -> Finding:
+    def _report_stranding(self, text: str, *, have_all_left: bool) -> Finding:
         situation = self._situation
         remedy = f"before the leader changes, set {self._correction} and restart each such node {AFTER_STOP_GATE}"
-        # Only a registration shows that an address is dead, and a plan may delete it.
-        left_ids = [node_id for node_id in listed_ids if node_id not in situation.members]
-        if left_ids:
-            remedy += f". Do that before you unregister {format_names('controller', left_ids)}"
         if not self._stops_leader:
             # A rollout that has passed the leader must go on, although it has made a listed voter the new leader.
             is_rollout = bool(situation.goal.updates) or situation.goal.restart_all
-            return Finding(Severity.WARNING, text, Advice.of(remedy), is_choice=bool(left_ids) or not is_rollout)
+            return Finding(Severity.WARNING, text, Advice.of(remedy), is_choice=have_all_left or not is_rollout)
 
         options = f"{ACCEPT_BOOTSTRAP_SERVERS} to ok-to-stop"
         if not situation.is_gate:

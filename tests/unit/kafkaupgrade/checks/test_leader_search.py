@@ -220,10 +220,16 @@ def test_advice_for_another_stopped_broker_names_no_list(facts):
 
 
 def test_plan_that_may_delete_the_registration_of_a_listed_controller_needs_a_decision():
-    for assessment in (plan(build("c9:9093"), "4.4"), plan(build("c9:9093"), "4.4", gone={9})):
+    only_in_file = edit_file(build("c2:9093"), BROKER, {BOOTSTRAP_SERVERS: "c9:9093"})
+    for facts in (build("c9:9093"), only_in_file):
+        assessment = plan(facts, "4.4", gone={9})
         assert assessment.triage.readiness == "needs a decision"
-        assert "before you unregister controller 9" in describe_finding(assessment.triage.decisions[0])
-    assert plan(build("c1:9093"), "4.4").is_ready
+        assert "before you unregister" in describe_finding(assessment.triage.decisions[0])
+
+
+@pytest.mark.parametrize("servers", ["c1:9093", "c1:9093,c9:9093"])
+def test_rollout_that_has_made_the_only_listed_voter_the_leader_goes_on(servers):
+    assert plan(build(servers), "4.4").is_ready
 
 
 def test_file_that_replaces_a_stale_list_by_a_service_name_lets_the_roll_begin():
