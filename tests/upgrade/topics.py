@@ -18,6 +18,16 @@ _QUICK_RECOVERY = {
 }
 
 
+def _list_broker_ids(admin):
+    try:
+        return admin.list_topics(timeout=TIMEOUT_S).brokers.keys()
+    except confluent_kafka.KafkaException as error:
+        # librdkafka rejects a response that has no broker yet.
+        if error.args[0].code() != confluent_kafka.KafkaError._PARTIAL:
+            raise
+        return set()
+
+
 def _try_to_create(admin, topic):
     """Request a topic, and return whether it now exists.
 
@@ -62,7 +72,7 @@ class Topics:
         assert name not in self.acknowledged, "a retried creation would take the existing topic for its own"
         replicas = replicas or [node.node_id for node in self._cluster.list_running(BROKER)]
         admin = self.make_admin()
-        eventually(lambda: admin.list_topics(timeout=TIMEOUT_S).brokers.keys() >= set(replicas), "they are unfenced")
+        eventually(lambda: _list_broker_ids(admin) >= set(replicas), "they are unfenced")
         topic = NewTopic(name, num_partitions=1, replica_assignment=[replicas], config=dict(config))
         eventually(lambda: _try_to_create(admin, topic), f"topic {name} exists")
 
