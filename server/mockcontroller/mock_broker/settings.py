@@ -42,6 +42,8 @@ NEWEST_REGISTRATION = 6
 
 CORDONED_LOG_DIRS = "cordoned.log.dirs"
 DEFAULT_LISTENER = "PLAINTEXT://127.0.0.1:9092"
+UNSERVED_ADDRESS = "127.0.0.1:1"
+"""The address of each listener of a file, whose own address could lead clients to a production broker."""
 
 # Kafka's defaults.
 HEARTBEAT_INTERVAL_MS = 2_000
@@ -162,6 +164,7 @@ def _read_properties(
     path: str | Path | None, overrides: Iterable[str], *, broker_id: int | None, listeners: Iterable[str]
 ) -> ResolvedProperties:
     """Read the properties, and apply the options that take precedence over them."""
+    overrides = [overrides] if isinstance(overrides, str) else list(overrides)
     raw_properties = read(path, overrides)
     if broker_id is not None:
         raw_properties["node.id"] = str(broker_id)
@@ -171,6 +174,17 @@ def _read_properties(
         raw_properties[ADVERTISED] = ",".join(named_listeners)
         # The listeners are parsed here only so that an error names the option.
         addresses({"--listener": raw_properties[ADVERTISED]}, "--listener")
+        return ResolvedProperties(raw_properties)
+
+    properties = ResolvedProperties(raw_properties)
+    source = ADVERTISED if raw_properties.get(ADVERTISED) else LISTENERS
+    if not raw_properties.get(source) or source in read(config=None, override=overrides):
+        return properties
+    try:
+        names = addresses(properties, source)
+    except ValueError as error:
+        raise OptionError(properties.redact(str(error))) from None
+    raw_properties[ADVERTISED] = ",".join(f"{name}://{UNSERVED_ADDRESS}" for name in names)
     return ResolvedProperties(raw_properties)
 
 

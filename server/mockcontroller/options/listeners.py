@@ -2,7 +2,8 @@
 
 ``--listen`` and ``--broker-listen`` change only the address of the first listener of their kind, or of the one named in
 ``NAME://HOST:PORT``. A listener that ``--config`` lacks is secured like the file's first secured listener. One that
-binds all interfaces and has no advertised host advertises loopback.
+binds all interfaces and has no advertised host advertises loopback. An address that ``--config`` advertises counts
+only if it is the listener's own.
 """
 
 from __future__ import annotations

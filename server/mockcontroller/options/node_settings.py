@@ -27,7 +27,13 @@ from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
 from mockcontroller.options.configs import APPLIED_CONFIGS
-from mockcontroller.options.listener_config import ListenerAddresses, ListenerConfig, is_wildcard, loopback_of
+from mockcontroller.options.listener_config import (
+    LOCAL_HOSTS,
+    ListenerAddresses,
+    ListenerConfig,
+    is_wildcard,
+    loopback_of,
+)
 from mockcontroller.options.property_names import APPLIED_OPTIONS, AUTHORIZER, REQUIRED_OPTIONS
 from mockcontroller.options.table import flag
 
@@ -114,11 +120,26 @@ class NodeSettings:
 
         listeners = []
         for name, listen in bound.items():
-            advertise = _choose_advertised_address(listen, advertised.get(name))
+            address = advertised.get(name)
+            if address is not None and not self._may_advertise(address, listen):
+                address = None
+            advertise = _choose_advertised_address(listen, address)
             listener_kind = "controller" if name in self._controller_names else "broker"
             if listener_kind == kind:
                 listeners.append(ListenerAddresses(name, listen, advertise, said_by=(LISTENERS, ADVERTISED)))
         return listeners
+
+    def _may_advertise(self, address: Address, listen: Address) -> bool:
+        """Return whether an advertised address is explicit, or else certain to lead to this listener.
+
+        Any other address in a file may be that of a production node, which the mock's clients would then change.
+        """
+        if ADVERTISED in read(config=None, override=self._options.get("override", ())):
+            return True
+        # The name localhost is kept, because the listener's certificate may not cover the IP address.
+        local_host = loopback_of(listen).host
+        is_localhost = address.host == "localhost" and local_host in LOCAL_HOSTS
+        return address.port == listen.port and (is_localhost or address.host in ("", local_host))
 
     def name(self, kind: ListenerKind) -> str:
         """Return the name for a listener that an option adds, if the ``listeners`` setting has none of its kind."""
@@ -128,6 +149,7 @@ class NodeSettings:
         """Return the listeners with their protocols and security settings, and warn of ignored settings."""
         self._warn_of_ignored_settings()
         self._warn_of_authorizer()
+        self._warn_of_advertised_listeners()
         listeners = list(listeners)
         return [self._add_security(listener, self._choose_template(listener, listeners)) for listener in listeners]
 
@@ -290,6 +312,18 @@ class NodeSettings:
             _log.warning("ignoring %s: it is a client setting", name)
         for name in self._list_without_listener():
             _log.warning("ignoring %s: there is no listener %s", name, _parse_listener_name(name))
+
+    def _warn_of_advertised_listeners(self) -> None:
+        if not self._options.keys().isdisjoint(("advertise", "broker_advertise")):
+            return
+        bound = addresses(self._settings, LISTENERS)
+        advertised = addresses(self._settings, ADVERTISED)
+        if any(name in bound and not self._may_advertise(address, bound[name]) for name, address in advertised.items()):
+            _log.warning(
+                "ignoring %s of --config, which could lead clients to another cluster; "
+                "to advertise another address than the mock's own, use --advertise or --broker-advertise",
+                ADVERTISED,
+            )
 
     def _warn_of_authorizer(self) -> None:
         """Warn if the settings configure an authorizer, and name the options that would apply that configuration."""

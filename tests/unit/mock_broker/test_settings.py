@@ -75,8 +75,8 @@ def test_settings_are_read_from_server_properties(tmp_path: Path) -> None:
     assert settings.heartbeat_interval_ms == 500
     assert settings.controllers == (Address("127.0.0.1", 9093),)
     assert settings.listeners == (
-        Endpoint("INSIDE", "h1", 9092, SecurityProtocol.PLAINTEXT),
-        Endpoint("OUTSIDE", "::1", 9094, SecurityProtocol.SASL_SSL),
+        Endpoint("INSIDE", "127.0.0.1", 1, SecurityProtocol.PLAINTEXT),
+        Endpoint("OUTSIDE", "127.0.0.1", 1, SecurityProtocol.SASL_SSL),
     )
 
 
@@ -93,7 +93,19 @@ def test_listeners_are_advertised_if_advertised_listeners_is_unset(tmp_path: Pat
     settings = write_and_load(
         tmp_path, "node.id=1\ncontroller.listener.names=C\nlisteners=C://:1,SSL://:9092\n", **BOOTSTRAP
     )
-    assert settings.listeners == (Endpoint("SSL", "localhost", 9092, SecurityProtocol.SSL),)
+    assert settings.listeners == (Endpoint("SSL", "127.0.0.1", 1, SecurityProtocol.SSL),)
+
+
+def test_advertised_address_of_the_file_is_not_among_the_static_configs(tmp_path: Path) -> None:
+    settings = write_and_load(tmp_path, "node.id=1\nadvertised.listeners=PLAINTEXT://kafka.example:9092\n", **BOOTSTRAP)
+    assert "kafka.example" not in str(settings.static_configs)
+
+
+@pytest.mark.parametrize("name", ["listeners", "advertised.listeners"])
+def test_overridden_address_is_registered(tmp_path: Path, name: str) -> None:
+    text = "node.id=1\nlisteners=PLAINTEXT://prod:9092\n"
+    settings = write_and_load(tmp_path, text, **BOOTSTRAP, override=[f"{name}=PLAINTEXT://test:5"])
+    assert settings.listeners == (Endpoint("PLAINTEXT", "test", 5, SecurityProtocol.PLAINTEXT),)
 
 
 def test_options_override_the_file(tmp_path: Path) -> None:

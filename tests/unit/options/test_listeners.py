@@ -77,8 +77,8 @@ def config_file(tmp_path: Path) -> Path:
 def test_listeners_are_read_from_server_properties(config_file: Path) -> None:
     listeners = listeners_of({"config": config_file})
     assert summarize(listeners) == [
-        "controller CONTROLLER=SASL_SSL 127.0.0.1:9093 kafka.example:19093",
-        "broker PLAINTEXT=PLAINTEXT :9092 kafka.example:9092",
+        "controller CONTROLLER=SASL_SSL 127.0.0.1:9093 127.0.0.1:9093",
+        "broker PLAINTEXT=PLAINTEXT :9092 127.0.0.1:9092",
         "broker INNER=SSL 127.0.0.1:9192 127.0.0.1:9192",
     ]
 

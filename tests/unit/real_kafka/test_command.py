@@ -35,7 +35,7 @@ def configure_broker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     config = tmp_path / "server.properties"
     config.write_text(
         f"node.id={CONFIGURED_ID}\nauthorizer.class.name=A\nremote.log.storage.system.enable=true\nmetric.reporters=M\n"
-        "background.threads=4\n"
+        "background.threads=4\nadvertised.listeners=PLAINTEXT://kafka.example:9092\n"
     )
 
     def configure(*options: str) -> JoiningNode:
@@ -49,6 +49,10 @@ def configure_broker(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
 def test_id_of_the_data_directory_overrides_the_configured_id(configure_broker) -> None:
     assert configure_broker().node_id == CONFIGURED_ID
     assert configure_broker("--data-dir", ".").node_id == STORED_ID
+
+
+def test_node_advertises_no_address_of_the_config(configure_broker) -> None:
+    assert "kafka.example" not in str(configure_broker().properties())
 
 
 @pytest.mark.parametrize("options", [[], ["--data-dir", "."]])
