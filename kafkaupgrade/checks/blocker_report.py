@@ -16,7 +16,7 @@ from kafkaupgrade.text.advice import Advice
 from kafkaupgrade.text.document import escape_markdown
 
 if TYPE_CHECKING:
-    from kafkaproto.kraft.controller_rules.configs.audit import Omission
+    from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues
     from kafkaproto.kraft.controller_rules.configs.findings import Finding
 
 
@@ -144,7 +144,7 @@ class Report:
     updates: tuple[Update, ...]
     obstacles: tuple[Blocker, ...]
     skipped: tuple[int, ...]
-    omissions: tuple[Omission, ...] = ()
+    omissions: tuple[Omission | ReplacedValues, ...] = ()
 
     @property
     def blocked(self) -> bool:

@@ -21,7 +21,7 @@ from kafkaupgrade.text.advice import Action, Advice, Clause
 from kafkaupgrade.text.config_advice import advise_config_change
 
 if TYPE_CHECKING:
-    from kafkaproto.kraft.controller_rules.configs.audit import Omission
+    from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues
     from kafkaproto.kraft.controller_rules.configs.findings import Finding
     from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
     from kafkaproto.kraft.controller_rules.options import ValidationSettings
@@ -128,7 +128,7 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
 
 def _audit_configs(
     features: FeatureContext, updates: Sequence[Update], context: UpgradeContext
-) -> tuple[list[Blocker], tuple[Omission, ...]]:
+) -> tuple[list[Blocker], tuple[Omission | ReplacedValues, ...]]:
     """Return the configs that block a change of metadata.version, and the configs that could not be checked."""
     if context.rules is None:
         return [], ()

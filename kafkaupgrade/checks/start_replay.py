@@ -29,9 +29,11 @@ from kafkaproto.config.builtin import (
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.values import whole_number
 from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.schema.config_facts import listener_suffix
+from kafkaproto.secrets import HIDDEN
 from kafkaupgrade.checks.reconfiguration import Reconfiguration, Rejection, find_rejections, is_compared_with_file
 from kafkaupgrade.checks.start_doubts import Doubt, depends_on_local_files, find_reporter_doubts, find_store_doubts
 from kafkaupgrade.checks.static_validation import hide_unknowns, is_whole_file
@@ -81,6 +83,8 @@ class StartResult(NamedTuple):
     """Whether the broker keeps them nevertheless, as long as it has its metadata directory."""
     doubts: tuple[Doubt, ...] = ()
     """What may go wrong besides, depending on files that only the node has."""
+    unchecked_names: tuple[str, ...] = ()
+    """The configs that a start compares with the file, and whose values the copy of a cluster has replaced."""
 
     @property
     def loses_configs(self) -> bool:
@@ -96,9 +100,24 @@ def simulate_start(member: Member, file: Properties, release: str, configs: Dyna
     stored = StoredConfigs.of(configs, member.node_id)
     if not stored.names:
         return StartResult()
+    stored = select_applied(stored, choose_known_release(release))
+    names = tuple(name for name, text in sorted(stored.own.items()) if _needs_replaced_value(name, text, file))
+    stored = stored._replace(own={name: text for name, text in stored.own.items() if name not in names})
+    return _apply_stored(member, file, release, configs, stored)._replace(unchecked_names=names)
+
+
+def _needs_replaced_value(name: str, text: str, file: Properties) -> bool:
+    """Return whether a dynamic value may equal the file's, and was replaced when the cluster was copied."""
+    if suffix := listener_suffix(name):
+        return text == HIDDEN and isinstance(file.get(name, file.get(suffix)), str)
+    return LEFT_OUT_HOST in text
+
+
+def _apply_stored(
+    member: Member, file: Properties, release: str, configs: DynamicConfigs, stored: StoredConfigs
+) -> StartResult:
     has_new_binaries = release != member.release
     release = choose_known_release(release)
-    stored = select_applied(stored, release)
     start = build_start(member, file, release, stored)
     doubts = tuple(find_store_doubts(start, stored.own))
     if has_new_binaries:

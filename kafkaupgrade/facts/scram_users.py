@@ -6,8 +6,9 @@ import hmac
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, cast
 
-from kafkaproto.kraft.metadata.keyed_records import ScramCredentials
+from kafkaproto.kraft.metadata.keyed_records import HIDDEN_KEY, ScramCredentials
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys, salt_password
+from kafkaupgrade.facts.unknown import REPLACED_IN_COPY, Unknown
 
 if TYPE_CHECKING:
     from kafkaproto.messages import UserScramCredentialRecord
@@ -28,10 +29,12 @@ class ScramUsers:
         """Return whether the user has a credential for the mechanism."""
         return (user, MECHANISMS[mechanism]) in self._credentials
 
-    def accepts(self, user: str, mechanism: str, password: str) -> bool:
+    def accepts(self, user: str, mechanism: str, password: str) -> bool | Unknown:
         """Return whether the user's credential, which must exist, has this password. That takes milliseconds."""
         number = MECHANISMS[mechanism]
         record = cast("UserScramCredentialRecord", self._credentials[user, number])
+        if record.stored_key == HIDDEN_KEY:
+            return REPLACED_IN_COPY
         _, salted_password = salt_password(password, number, record.iterations, record.salt)
         keys = ScramKeys.of_salted(salted_password, number, record.salt, record.iterations)
         return hmac.compare_digest(keys.stored_key, record.stored_key)

@@ -27,6 +27,9 @@ class Unknown:
         raise TypeError(f"an unknown fact is neither true nor false: {self.reason}")
 
 
+REPLACED_IN_COPY = Unknown("the copy of the cluster has a placeholder instead; ask the cluster itself")
+
+
 class UnknownFactError(Exception):
     """A rule or a step needs a fact that is unknown."""
 

@@ -6,11 +6,20 @@ cluster. So no image, log or snapshot of a rehearsal contains such an address.
 
 from __future__ import annotations
 
+import re
 from typing import Protocol, runtime_checkable
 
 LEFT_OUT_HOST = "copied-cluster.invalid"
 """The host of a copied node until it registers. Names under ``.invalid`` never resolve (RFC 6761)."""
 LEFT_OUT_PORT = 1
+
+_ADVERTISED_LISTENERS = "advertised.listeners"
+_LISTENER_ADDRESS = re.compile(r"(?<=://)[^,]*")
+
+
+def redact_config(name: str, value: str) -> str:
+    """Return the value of a broker config without the addresses that it advertises."""
+    return _LISTENER_ADDRESS.sub(f"{LEFT_OUT_HOST}:{LEFT_OUT_PORT}", value) if name == _ADVERTISED_LISTENERS else value
 
 
 @runtime_checkable

@@ -10,11 +10,11 @@ A method that replays a record may return a conflict: a text that says why Kafka
 from __future__ import annotations
 
 import uuid
-from collections.abc import ItemsView, Iterator, Mapping, ValuesView
+from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
 from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
-from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, redact_config
 from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
@@ -256,6 +256,15 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
         for broker in self._by_id.values():
             endpoints = tuple(endpoint.without_address() for endpoint in broker.endpoints)
             self._by_id[broker.broker_id] = broker._replace(endpoints=endpoints)
+        self.edit_static_configs(redact_config)
+
+    def edit_static_configs(self, edit: Callable[[str, str], str | None]) -> None:
+        """Replace each reported value by the result of ``edit``, which gets the name and the value."""
+        for broker in self._by_id.values():
+            configs = tuple(
+                (name, None if value is None else edit(name, value)) for name, value in broker.static_configs
+            )
+            self._by_id[broker.broker_id] = broker._replace(static_configs=configs)
 
     def clone(self) -> Brokers:
         return Brokers(self._by_id, self._offsets)

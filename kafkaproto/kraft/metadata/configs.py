@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import ClassVar, NamedTuple, Self
 
 from kafkaproto.constants import ConfigResourceType
+from kafkaproto.kraft.metadata.address_redaction import redact_config
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.kraft.metadata.shared_dict import SharedDict
 from kafkaproto.messages import ConfigRecord
@@ -51,6 +52,16 @@ class Configs(ImageSection, Mapping[Resource, Mapping[str, str]]):
     def drop(self, resource: Resource) -> None:
         """Remove all configs of the resource."""
         self._values.discard(resource)
+
+    def edit_values(self, edit: Callable[[int, str, str], str]) -> None:
+        """Replace each value by the result of ``edit``, which gets the resource type, the name and the value."""
+        for resource in list(self._values):
+            configs = self._values[resource]
+            self._values[resource] = {name: edit(resource.type, name, value) for name, value in configs.items()}
+
+    def leave_addresses_out(self) -> None:
+        """Redact the addresses that dynamic configs advertise: see ``address_redaction``."""
+        self.edit_values(lambda _, name, value: redact_config(name, value))
 
     def clone(self) -> Configs:
         copy = Configs()

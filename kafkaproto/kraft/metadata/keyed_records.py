@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.messages.base import Message, Struct
+from kafkaproto.secrets import HIDDEN
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.quota_order import EntityKey, QuotaOrder
@@ -24,6 +25,9 @@ if TYPE_CHECKING:
     )
 
 R = TypeVar("R", bound=Struct)
+
+HIDDEN_KEY = HIDDEN.encode()
+"""The salt and the keys of a SCRAM credential in the copy of a cluster. No password matches them."""
 
 
 def drop_unknown_tags(record: R) -> R:

@@ -14,7 +14,7 @@ from collections.abc import Iterator
 from functools import cache, partial
 from typing import NamedTuple
 
-from kafkaupgrade.checks.findings import Finding, Severity, rule
+from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import (
     Channel,
@@ -69,6 +69,7 @@ def _check_channel(
     find_defect = cache(partial(_find_defect, users, servers))
     lasting: dict[_Defect, list[int]] = defaultdict(list)
     until_restart: dict[_Defect, list[int]] = defaultdict(list)
+    unchecked: dict[Unknown, list[int]] = defaultdict(list)
     for client in clients:
         node_id = client.node_id
         written = read_connection(derive_effective_configs(facts, node_id, client.config.next), channel)
@@ -76,12 +77,16 @@ def _check_channel(
         defect = next_defect = find_defect(written)
         if defect is None and _switches_mechanism(running, written):
             defect = find_defect(running)
-        if defect is None:
+        if isinstance(defect, Unknown):
+            unchecked[defect].append(node_id)
+        if not isinstance(defect, _Defect):
             continue
         # A node that is being stopped may get a corrected file, and no other node depends on its credential.
         is_lasting = next_defect is not None and node_id not in situation.stopped_ids
         (lasting if is_lasting else until_restart)[defect].append(node_id)
 
+    for unknown, node_ids in unchecked.items():
+        yield report_unknown("the SCRAM password", unknown, *node_ids)
     is_lone = channel is Channel.INTER_BROKER and len(servers) == 1
     is_needed = is_in_use(facts, channel, servers)
     for defect, node_ids in lasting.items():
@@ -96,8 +101,10 @@ def _switches_mechanism(running: PeerConnection | Unknown, written: PeerConnecti
     return isinstance(written, Unknown) or written.mechanism != running.mechanism
 
 
-def _find_defect(users: ScramUsers, servers: list[Member], connection: PeerConnection | Unknown) -> _Defect | None:
-    """Return why the servers are certain to reject the connection, or ``None``."""
+def _find_defect(
+    users: ScramUsers, servers: list[Member], connection: PeerConnection | Unknown
+) -> _Defect | Unknown | None:
+    """Return why the servers are certain to reject the connection, or why its password cannot be compared."""
     if isinstance(connection, Unknown):
         return None
     if not any(uses_stored_credentials(server.config.next, connection) for server in servers):
@@ -109,9 +116,10 @@ def _find_defect(users: ScramUsers, servers: list[Member], connection: PeerConne
         return None if users.has_any(mechanism) else _Defect(connection.listener, mechanism, user=None)
     if not users.has(credential.user, mechanism):
         return _Defect(connection.listener, mechanism, credential.user)
-    if not users.accepts(credential.user, mechanism, credential.password):
-        return _Defect(connection.listener, mechanism, credential.user, has_other_password=True)
-    return None
+    is_accepted = users.accepts(credential.user, mechanism, credential.password)
+    if isinstance(is_accepted, Unknown):
+        return is_accepted
+    return None if is_accepted else _Defect(connection.listener, mechanism, credential.user, has_other_password=True)
 
 
 def _report(situation: Situation, defect: _Defect, node_ids: list[int], *, blocks: bool, is_lone: bool) -> Finding:

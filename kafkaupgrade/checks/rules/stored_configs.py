@@ -14,7 +14,7 @@ from kafkaupgrade.checks.start_replay import StartResult, StoredConfigs, may_be_
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
-from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, require
+from kafkaupgrade.facts.unknown import REPLACED_IN_COPY, Unknown, UnknownFactError, require
 from kafkaupgrade.text.advice import Advice
 
 _CHOOSE = Advice.of("make the file and the dynamic configs agree, and pass an edited file with --server-properties")
@@ -49,6 +49,8 @@ def _judge_start(situation: Situation, member: Member, configs: DynamicConfigs) 
             yield report_unknown(error.subject, error.unknown, hazard_depends=member.broker is not None)
         return
 
+    if result.unchecked_names and has_restart:
+        yield report_unknown(f"the dynamic {', '.join(result.unchecked_names)}", REPLACED_IN_COPY)
     for doubt in result.doubts:
         yield Finding(Severity.WARNING, doubt.text, Advice.of(doubt.advice), is_choice=doubt.is_choice and has_restart)
     if not result.rejections:

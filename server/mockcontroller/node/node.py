@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import random
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
@@ -47,6 +47,10 @@ class Security(NamedTuple):
     """The generated files for clients."""
     to_others: Mapping[str, str] = MappingProxyType({})
     """The client settings for connections to remote controllers."""
+
+    def authenticates(self, listeners: Iterable[ListenerConfig]) -> bool:
+        """Return whether each of these listeners serves only clients that have proved who they are."""
+        return all(listener.name in self.access and self.access[listener.name].authenticates for listener in listeners)
 
 
 OPEN_TO_ALL = Security()

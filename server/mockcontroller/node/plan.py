@@ -141,7 +141,7 @@ class Plan(NamedTuple):
         # A store locks its directory, so any later failure must close the store.
         store = None
         if STORED & options.keys():
-            nodes, store = _load_nodes(options, listeners[0].name)
+            nodes, store = _load_nodes(options, listeners[0].name, is_private=security.authenticates(listeners))
         else:
             nodes = _build_nodes(options, listeners[0].name)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
@@ -310,17 +310,24 @@ def _build_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[NodeCo
     return tuple(config._replace(listener_name=listener_name) for config in configs)
 
 
-def _load_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[tuple[NodeConfig, ...], Store]:
-    """Load a stored or copied log, and return the nodes that continue it, and its store."""
+def _load_nodes(
+    options: Mapping[str, Any], listener_name: str, *, is_private: bool
+) -> tuple[tuple[NodeConfig, ...], Store]:
+    """Load a stored or copied log, and return the nodes that continue it, and its store.
+
+    ``is_private`` means that only authenticated clients can read that log.
+    """
     if "nodes" not in options:
-        store = _open_store(options, {**_select_node_options(options), "listener_name": listener_name})
+        store = _open_store(
+            options, {**_select_node_options(options), "listener_name": listener_name}, is_private=is_private
+        )
         return (store.config,), store
     if "data_dir" in options:
         raise OptionError("--data-dir cannot be used with --nodes; use --from to start from existing metadata")
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
     log_options = {name: options.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
-    store = _open_store(options, log_options)
+    store = _open_store(options, log_options, is_private=is_private)
     log_settings = store.settled
     assert log_settings is not None, "a copied log is never empty"
 
@@ -329,7 +336,7 @@ def _load_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[tuple[N
     return tuple(map(log_settings.apply_log_settings, nodes)), store
 
 
-def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any]) -> Store:
+def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, is_private: bool) -> Store:
     """Open the store. On a terminal, a line shows the progress of a long load."""
     from kafkaproto.kraft.log_reading.progress import ProgressLine
     from mockcontroller.storage.startup import open_store
@@ -337,12 +344,13 @@ def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any]) -> 
     source = options.get("from_controller") or options.get("from_") or options["data_dir"]
     progress = ProgressLine(f"loading {source}")
     try:
-        return open_store(node_options, _build_storage_options(options), seed=options.get("seed"), report=progress)
+        storage_options = _build_storage_options(options, keeps_scram_keys=is_private)
+        return open_store(node_options, storage_options, seed=options.get("seed"), report=progress)
     finally:
         progress.end()
 
 
-def _build_storage_options(options: Mapping[str, Any]) -> StorageOptions:
+def _build_storage_options(options: Mapping[str, Any], *, keeps_scram_keys: bool) -> StorageOptions:
     from pathlib import Path
 
     from mockcontroller.storage.options import StorageOptions
@@ -373,6 +381,7 @@ def _build_storage_options(options: Mapping[str, Any]) -> StorageOptions:
         ),
         schemas=get_path("schemas"),
         client=client,
+        keeps_scram_keys=keeps_scram_keys,
     )
 
 

@@ -19,8 +19,8 @@ from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import jaas_from_environment, parse_jaas
-from mockcontroller.options.node_settings import ENABLED_MECHANISMS
-from mockcontroller.security.oauth_tokens import HANDLER, TokenRules
+from mockcontroller.options.node_settings import CLIENT_AUTH, ENABLED_MECHANISMS
+from mockcontroller.security.oauth_tokens import HANDLER, UNSECURED, TokenRules
 from mockcontroller.security.principal_mapping import SETTING as RULES
 from mockcontroller.security.principal_mapping import PrincipalRules, subject_of
 from mockcontroller.security.sasl_mechanisms import BearerExchange, Exchange, PlainExchange, ScramExchange
@@ -119,6 +119,14 @@ class ListenerSecurity:
     def requires_sasl(self) -> bool:
         """Whether SASL authentication is required."""
         return bool(self._mechanisms)
+
+    @property
+    def authenticates(self) -> bool:
+        """Whether each client must prove who it is. Anyone can make an unsecured OAUTHBEARER token."""
+        if self.tls is not None and self.settings.get(CLIENT_AUTH, "").lower() == "required":
+            return True
+        is_unsecured = self._merge_mechanism_settings(OAUTHBEARER).get(HANDLER) == UNSECURED
+        return self.requires_sasl and not is_unsecured
 
     def principal_of(self, certificate: bytes | None) -> str:
         """Return the principal of a DER certificate, or the anonymous principal. Raises ``NoRuleError``."""

@@ -1,6 +1,7 @@
 """Keeps a mock's metadata log in Kafka's own file format, or starts it from a copy of another cluster's.
 
 * ``startup`` is the entry point. It opens a data directory, or copies another cluster's metadata.
+* ``copied_secrets`` replaces the secrets in a copy.
 * ``data_directory`` checks a directory before it is used, and takes the lock that ``lock`` implements.
 * ``effective_options`` combines the log with the options of the node.
 * ``recovery`` repairs what a crash left, before the log is continued.

@@ -1,7 +1,7 @@
 """Opens a store with a copy of another cluster's metadata (``--from`` or ``--from-controller``).
 
 The copy is in memory, or in a new directory with ``--data-dir``. It has no addresses of the other cluster's nodes, so
-that neither the mock nor its clients connect to them. The source is never changed.
+that neither the mock nor its clients connect to them, and none of its secrets. The source is never changed.
 """
 
 from __future__ import annotations
@@ -24,6 +24,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.uuids import random_uuid
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import flag
+from mockcontroller.storage.copied_secrets import replace_secrets
 from mockcontroller.storage.data_directory import UNFINISHED_COPY
 from mockcontroller.storage.effective_options import FIRST_START_OPTIONS, EffectiveOptions
 from mockcontroller.storage.options import StorageOptions
@@ -70,7 +71,7 @@ def _build_conflict_error(option: str, options: StorageOptions) -> OptionError:
 
 
 def _load_source(builder: StoreBuilder) -> tuple[MetadataDirectory, LoadResult]:
-    """Load the other cluster's metadata, without its addresses and without an open transaction."""
+    """Load the other cluster's metadata, without its addresses, its secrets and any open transaction."""
     unknown_records = _prepare_unknown_records(builder.options.schemas)
     if builder.options.source is None:
         source, load_result = _load_running_cluster(builder, unknown_records)
@@ -86,6 +87,7 @@ def _load_source(builder: StoreBuilder) -> tuple[MetadataDirectory, LoadResult]:
         logger.info("the log of %s ends inside a transaction, whose leader is gone: it is aborted", source.root)
         load_result.image.abort_transaction()
     load_result.image.leave_addresses_out()
+    replace_secrets(load_result.image, keeps_scram_keys=builder.options.keeps_scram_keys)
     return source, load_result
 
 

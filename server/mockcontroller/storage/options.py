@@ -30,3 +30,5 @@ class StorageOptions:
     """``--schemas``: the definitions of a fork's records in the copied log."""
     client: ClientConfig | None = None
     """The settings for connections to ``controllers``."""
+    keeps_scram_keys: bool = False
+    """Whether a copy keeps its SCRAM keys, which is safe only if every listener authenticates its clients."""

@@ -23,6 +23,7 @@ from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import METADATA_VERSION
+from kafkaproto.secrets import HIDDEN
 
 _FindViolations = Callable[[int, str, str], list[Violation]]
 """Returns the violations for a resource type, a config name and a value."""
@@ -56,11 +57,32 @@ class Omission(NamedTuple):
         return {"nodeId": self.broker_id, "names": list(self.names) or None, "reason": self.reason}
 
 
+class ReplacedValues(NamedTuple):
+    """Dynamic configs that can't be checked, since the copy of a cluster has replaced their values."""
+
+    level: int
+    names: tuple[str, ...]
+
+    @property
+    def text(self) -> str:
+        """A one-line description with the configs and the level."""
+        return f"{self.reason}: they are not audited for level {self.level}"
+
+    @property
+    def reason(self) -> str:
+        """Why the configs can't be checked."""
+        return f"the copy of the cluster lacks the dynamic values of {', '.join(self.names)}"
+
+    def as_json(self) -> dict[str, object]:
+        """Return the configs as a JSON object with the keys of an `Omission`."""
+        return {"nodeId": None, "names": list(self.names), "reason": self.reason}
+
+
 class Audit(NamedTuple):
     """The violations that block a metadata.version change, and what could not be checked."""
 
     findings: tuple[Finding, ...]
-    omissions: tuple[Omission, ...]
+    omissions: tuple[Omission | ReplacedValues, ...]
 
 
 def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[str] | None = None) -> Audit:
@@ -70,7 +92,7 @@ def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[
     that topics inherit. ``topic_names`` replaces the topics of the image.
     """
     findings: list[Finding] = []
-    omissions: list[Omission] = []
+    omissions: list[Omission | ReplacedValues] = []
 
     # Cached, because most brokers have the same value for most configs.
     @cache
@@ -84,6 +106,8 @@ def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[
         findings += _audit_static_configs(broker, rules, level, find_violations)
 
     findings += _audit_dynamic_configs(image, rules, level, find_violations)
+    if replaced_names := _list_replaced_names(image, rules, level):
+        omissions.append(ReplacedValues(level, replaced_names))
 
     if topic_names is None:
         topic_names = [topic.name for topic in image.topics.all()]
@@ -111,10 +135,22 @@ def _audit_dynamic_configs(
         if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
             continue
         for name, value in sorted(configs.items()):
-            for violation in find_violations(resource.type, name, value):
+            for violation in [] if value == HIDDEN else find_violations(resource.type, name, value):
                 yield Finding(resource, static=False, violation=violation)
         if resource.type == ConfigResourceType.TOPIC:
             yield from audit_overrides(resource, configs, rules, level)
+
+
+def _list_replaced_names(image: Image, rules: ConfigRules, level: int) -> tuple[str, ...]:
+    """Return the dynamic configs whose values a copy has replaced, if the rules could reject such a value."""
+    names = set()
+    for resource, configs in image.configs.items():
+        for name, value in configs.items():
+            key = rules.of(resource.type).key_of(name) if value == HIDDEN else None
+            # Kafka's own sensitive configs accept any text.
+            if key is not None and (not key.is_sensitive or key.mv_validator_at(level) is not None):
+                names.add(name)
+    return tuple(sorted(names))
 
 
 def _deduplicate(findings: Iterable[Finding]) -> tuple[Finding, ...]:

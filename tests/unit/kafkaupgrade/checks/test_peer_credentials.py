@@ -8,10 +8,11 @@ from functools import cache
 
 import pytest
 
-from kafkaproto.kraft.metadata.keyed_records import ScramCredentials
+from kafkaproto.kraft.metadata.keyed_records import HIDDEN_KEY, ScramCredentials
 from kafkaproto.messages import UserScramCredentialRecord
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from kafkaupgrade import check_health, check_stop, render_text
+from kafkaupgrade.checks.findings import Severity
 from kafkaupgrade.checks.rules.peer_credentials import nodes_can_authenticate
 from kafkaupgrade.facts.scram_users import ScramUsers
 from tests.unit.kafkaupgrade.clusters import BLOCKED, PASSED, configure, plan, stop, summarize
@@ -124,3 +125,10 @@ def test_missing_credential_affects_neither_health_nor_a_node_that_is_down():
     facts = build_scram_cluster()
     assert check_health(facts).exit_code == PASSED
     assert apply_rule(nodes_can_authenticate, stop(facts, 2), stopped_id=2) == ()
+
+
+@pytest.mark.parametrize(("has_files", "severities"), [(True, [Severity.NOT_CHECKED]), (False, [])])
+def test_password_is_not_checked_against_the_replaced_keys_of_a_copy(has_files, severities):
+    replaced = UserScramCredentialRecord(name="replica", mechanism=MECHANISMS[SCRAM], stored_key=HIDDEN_KEY)
+    findings = apply_rule(nodes_can_authenticate, build_scram_cluster(replaced, has_files=has_files))
+    assert [finding.severity for finding in findings] == severities
