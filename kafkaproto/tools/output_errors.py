@@ -28,7 +28,7 @@ def exit_if_output_is_full() -> Iterator[None]:
     try:
         yield
     except (OSError, ExceptionGroup) as raised:
-        error = _find_first_error(raised)
+        error = find_first_error(raised)
         if not _is_out_of_space(error):
             raise
 
@@ -54,7 +54,7 @@ def flush_output() -> None:
             redirect_to_devnull(stream)
 
 
-def _find_first_error(error: Exception) -> Exception:
+def find_first_error(error: Exception) -> Exception:
     """Return the first error of a possibly nested group, such as trio raises for the tasks of ``tap``."""
     while isinstance(error, ExceptionGroup):
         error = error.exceptions[0]

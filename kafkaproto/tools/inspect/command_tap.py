@@ -140,9 +140,10 @@ class _TrafficPrinter:
 
     def print_ready(self, address: Address) -> None:
         if self._is_json:
-            print(json_text({"event": "ready", "listen": str(address)}), flush=True)
+            print(json_text({"event": "ready", "listen": str(address)}))
         else:
-            print(f"listening on {address}", flush=True)
+            print(f"listening on {address}")
+        sys.stdout.flush()
 
     def print_exchange(self, number: int, connection: CapturedConnection, exchange: Exchange) -> None:
         """Print an exchange, and count it for `print_summary` if its API version was removed."""

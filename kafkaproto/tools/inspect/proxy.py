@@ -5,14 +5,17 @@ Traffic that it cannot read, such as TLS, is forwarded unchanged.
 
 A connection is no longer read after TLS, an invalid PROXY protocol header, an invalid length, or more than 100
 unrecognized requests in a row. A valid PROXY protocol header is forwarded, and the client that it names is reported.
+
+An error while a connection is served ends only that connection, with one note. The exception is an ``OSError`` of the
+tap's own output, such as a closed pipe or a full disk. It ends the tap, which could no longer report the traffic.
 """
 
 from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import contextmanager
 from functools import partial
 from itertools import count
 
@@ -28,6 +31,7 @@ from kafkaproto.protocol.addresses import PORT_MAX, Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.output_errors import find_first_error
 
 _RECEIVE_BYTES = 2**21
 
@@ -49,6 +53,8 @@ class Tap:
     * ``save`` records all traffic, with the real addresses of the nodes.
     * ``asked`` is awaited with each request, before the request is forwarded to its node.
     * ``connect`` opens a stream to a node, or raises ``OSError``.
+
+    An ``OSError`` of ``exchanged``, ``note`` or ``save`` is raised in the nursery.
     """
 
     def __init__(
@@ -74,6 +80,7 @@ class Tap:
         """The tap's own address for each address of a node."""
         self._listen_lock = trio.Lock()
         self._connection_count = 0
+        self._output_error: OSError | None = None
 
     async def listen(self, at: Address, node: Address) -> Address:
         """Listen on ``at`` for connections to this node, and return the bound address. Raises ``OSError``."""
@@ -102,23 +109,41 @@ class Tap:
             self.note(f"listening on {listen_address} for {node}")
             return listen_address
 
+    @contextmanager
+    def writing_output(self) -> Iterator[None]:
+        """Mark an ``OSError`` of the block as a failure of the whole tap, and not of one connection."""
+        try:
+            yield
+        except OSError as error:
+            self._output_error = error
+            raise
+
     async def _serve(self, node: Address, client: trio.SocketStream) -> None:
+        # A connection gets its number only when it is relayed, so that the numbers match those of the saved capture.
+        subject = f"a connection to {node}"
         async with client:
             try:
-                server = await self._connect(node)
-            except OSError as error:
-                self.note(f"{node} can't be reached: {error}")
-                return
-
-            async with server:
-                self._connection_count += 1
-                # A later response may name the same node by its IP address.
-                server_address = _convert_socket_address(server.socket.getpeername())
-                self._listen_addresses.setdefault(server_address, self._listen_addresses[node])
-
                 client_address = _convert_socket_address(client.socket.getpeername())
-                connection = CapturedConnection(self._connection_count, client_address, server_address)
-                await _Relay(self, connection, client, server).run()
+                try:
+                    server = await self._connect(node)
+                except OSError as error:
+                    self.note(f"{node} can't be reached: {error}")
+                    return
+
+                async with server:
+                    # A later response may name the same node by its IP address.
+                    server_address = _convert_socket_address(server.socket.getpeername())
+                    self._listen_addresses.setdefault(server_address, self._listen_addresses[node])
+
+                    self._connection_count += 1
+                    connection = CapturedConnection(self._connection_count, client_address, server_address)
+                    subject = f"connection {connection.number}"
+                    await _Relay(self, connection, client, server).run()
+            except* Exception as errors:
+                if self._output_error is not None:
+                    raise self._output_error from None
+                # If the error was that of a note, this note fails too, and ends the tap.
+                self.note(f"{subject}: closed after an error: {_describe_error(find_first_error(errors))}")
 
     # Released names.
     door = ensure_listener
@@ -128,6 +153,11 @@ async def _open_stream(node: Address) -> trio.SocketStream:
     return await trio.open_tcp_stream(node.host, node.port)
 
 
+def _describe_error(error: Exception) -> str:
+    is_network_error = isinstance(error, OSError | trio.BrokenResourceError)
+    return str(error) if is_network_error else f"{type(error).__name__}: {error}"
+
+
 def _convert_socket_address(socket_address: tuple[str, int]) -> Address:
     # An IPv6 socket address has two more items.
     host, port = socket_address[:2]
@@ -135,10 +165,10 @@ def _convert_socket_address(socket_address: tuple[str, int]) -> Address:
 
 
 async def _resolve_ip_addresses(node: Address) -> list[Address]:
-    """Return the IP addresses of the node, or an empty list if its name does not resolve."""
+    """Return the IP addresses of the node, or an empty list if its name cannot be resolved or encoded."""
     try:
         address_infos = await trio.socket.getaddrinfo(node.host, node.port, type=trio.socket.SOCK_STREAM)
-    except OSError:
+    except (OSError, UnicodeError):
         return []
     return [Address(str(socket_address[0]), node.port) for *_, socket_address in address_infos]
 
@@ -162,35 +192,36 @@ class _Relay:
         """False once the traffic turns out not to be plaintext Kafka. From then on it is forwarded unchanged."""
         self._recorder = None
         if tap.save is not None:
-            self._recorder = tap.save.connection(connection.client, connection.server, time.time())
+            with tap.writing_output():
+                self._recorder = tap.save.connection(connection.client, connection.server, time.time())
 
     async def run(self) -> None:
-        """Forward both directions until the server closes the connection."""
+        """Forward both directions until the server closes the connection. Raises the errors of both directions."""
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._pump_requests)
-                with suppress(trio.BrokenResourceError, trio.ClosedResourceError):
-                    await self._pump_responses()
+                await self._pump_responses()
                 nursery.cancel_scope.cancel()
+        except Exception:
+            # The note about the error also explains an incomplete request.
+            self._is_parsing = False
+            raise
         finally:
             # This must also run if the tap is cancelled before the connection ends.
-            self._report_awaiting(last=None)
-            self._report_skipped_bytes()
-            if self._recorder is not None:
-                self._recorder.end(time.time(), by_client=True)
-                self._recorder.end(time.time(), by_client=False)
+            try:
+                self._report_awaiting(last=None)
+                self._report_skipped_bytes()
+            finally:
+                self._record_end()
 
     async def _pump_requests(self) -> None:
-        try:
-            while data := await self._client.receive_some(_RECEIVE_BYTES):
-                self._record(data, by_client=True)
-                for exchange in self._parse_requests(data):
-                    if self._tap.asked is not None:
-                        await self._tap.asked(exchange)
-                await self._server.send_all(data)
-            await self._server.send_eof()
-        except (trio.BrokenResourceError, trio.ClosedResourceError):
-            await self._server.aclose()
+        while data := await self._client.receive_some(_RECEIVE_BYTES):
+            self._record(data, by_client=True)
+            for exchange in self._parse_requests(data):
+                if self._tap.asked is not None:
+                    await self._tap.asked(exchange)
+            await self._server.send_all(data)
+        await self._server.send_eof()
 
     def _parse_requests(self, data: bytes) -> list[Exchange]:
         """Parse the client's next bytes, and return an exchange for each request that they complete."""
@@ -287,7 +318,8 @@ class _Relay:
 
     def _report(self, exchange: Exchange) -> None:
         self._conversation.forget(exchange)
-        self._tap.exchanged(exchange.number, self._connection, exchange)
+        with self._tap.writing_output():
+            self._tap.exchanged(exchange.number, self._connection, exchange)
 
     def _report_awaiting(self, last: Exchange | None) -> None:
         """Report the requests that await a response, up to and including ``last``, or all of them without it.
@@ -326,4 +358,11 @@ class _Relay:
 
     def _record(self, data: bytes, *, by_client: bool) -> None:
         if self._recorder is not None:
-            self._recorder.add(data, time.time(), by_client=by_client)
+            with self._tap.writing_output():
+                self._recorder.add(data, time.time(), by_client=by_client)
+
+    def _record_end(self) -> None:
+        if self._recorder is not None:
+            with self._tap.writing_output():
+                self._recorder.end(time.time(), by_client=True)
+                self._recorder.end(time.time(), by_client=False)

@@ -4,16 +4,14 @@ from __future__ import annotations
 
 import gc
 import io
-from collections.abc import AsyncIterator, Awaitable, Callable
+from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
-from functools import partial
 
 import pytest
 import trio
 import trio.testing
 
 import kafkaproto
-from kafkaproto import SchemaSet
 from kafkaproto.captures.capture import read_input
 from kafkaproto.captures.conversations import Conversation
 from kafkaproto.captures.pcap_writer import CaptureWriter
@@ -26,38 +24,21 @@ from tests.unit.captures.builders import PROXY_HEADERS
 from tests.unit.captures.conversations import encode_request, list_frame_pairs
 from tests.unit.captures.skipped_packets import PROBE
 from tests.unit.tools.inspect.command_runs import Capture, run_failing
+from tests.unit.tools.inspect.taps import (
+    BUNDLED,
+    EMPTY_METADATA_RESPONSE,
+    HOST,
+    METADATA_REQUEST,
+    list_broker_addresses,
+    receive_exactly,
+    receive_frame,
+    request_metadata,
+    start_node,
+)
 
 # The exit codes of the command.
 FAILURE = 1
 USAGE_ERROR = 2
-
-BUNDLED = SchemaSet.bundled()
-HOST = "127.0.0.1"
-METADATA_REQUEST = encode_request(MetadataRequest(), version=12, correlation_id=7)
-EMPTY_METADATA_RESPONSE = kafkaproto.encode_response(MetadataResponse(), version=12, correlation_id=7)
-
-Handler = Callable[[trio.SocketStream], Awaitable[None]]
-
-
-async def start_node(nursery: trio.Nursery, serve: Handler) -> Address:
-    """Start a node that handles each connection with ``serve``, and return its address."""
-    (listener,) = await trio.open_tcp_listeners(0, host=HOST)
-    nursery.start_soon(partial(trio.serve_listeners, serve, [listener]))
-    return Address(HOST, listener.socket.getsockname()[1])
-
-
-async def receive_exactly(stream: trio.SocketStream, size: int) -> bytes:
-    data = b""
-    while len(data) < size:
-        chunk = await stream.receive_some(size - len(data))
-        assert chunk, f"the connection ended after {data!r}"
-        data += chunk
-    return data
-
-
-async def receive_frame(stream: trio.SocketStream) -> bytes:
-    head = await receive_exactly(stream, size=4)
-    return head + await receive_exactly(stream, int.from_bytes(head, "big"))
 
 
 class RecordingTap:
@@ -102,17 +83,6 @@ async def start_two_nodes(nursery: trio.Nursery) -> tuple[Address, Address]:
 
     second_address = await start_node(nursery, serve_second)
     return await start_node(nursery, serve_first), second_address
-
-
-def list_broker_addresses(metadata_response: bytes) -> list[Address]:
-    body = kafkaproto.decode_response(metadata_response, ApiKey.METADATA, version=12).body
-    assert isinstance(body, MetadataResponse)
-    return [Address(broker.host, broker.port) for broker in body.brokers]
-
-
-async def request_metadata(client: trio.SocketStream) -> bytes:
-    await client.send_all(METADATA_REQUEST)
-    return await receive_frame(client)
 
 
 async def test_advertised_addresses_are_rewritten_to_the_tap(nursery: trio.Nursery) -> None:
