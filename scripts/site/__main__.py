@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kafkaproto import SchemaSet
 from scripts.site.api_reference import render_reference
-from scripts.site.contents import OMITTED_PAGE, PROJECT_PAGES, SUBPAGES, TOOL_GROUPS
+from scripts.site.contents import PROJECT_PAGES, SUBPAGES, TOOL_GROUPS
 
 ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "build/pages"
@@ -37,7 +37,6 @@ def _collect_pages() -> None:
     # Sphinx would keep the HTML of a page that has been moved.
     shutil.rmtree(SITE, ignore_errors=True)
     shutil.copytree(ROOT / "docs", PAGES)
-    (PAGES / OMITTED_PAGE).unlink()
     (PAGES / "messages.md").write_text("\n".join(_render_messages()), "utf-8")
     (PAGES / "api.md").write_text("\n".join(render_reference()), "utf-8")
     for name in ("CONTRIBUTING.md", "CHANGELOG.md"):

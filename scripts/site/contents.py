@@ -16,6 +16,3 @@ PROJECT_PAGES: Sequence[str] = _SIDEBAR["project"]["pages"]
 
 SUBPAGES = {"reference/commands/README.md": "*", "CONTRIBUTING.md": "dev/*"}
 """The pages that the sidebar lists below another page. Sphinx rejects a page that the sidebar lacks."""
-
-OMITTED_PAGE = "dev/unreported-defects.md"
-"""The site must not publish this page, since Kafka has not had a report of its defects."""

@@ -1,7 +1,7 @@
 """The requests that are excluded from the comparison at broker listeners, with their reasons.
 
 Random runs skip them.
-``make long NAME=differential`` sends each example on its own and checks that it still has its effect.
+``make long NAME=differential`` sends each example that has an effect on its own, and checks that effect.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialDeletion, ScramCredentialUpsertion
 from kafkaproto.messages.base import Message
 from tests.differential.config_steps import GROUP, TOPIC
-from tests.differential.controller_exceptions import INCOMPLETE_VOTER_ENDPOINT
+from tests.differential.controller_exceptions import MALFORMED_NODE
 from tests.differential.exceptions import AvoidedRequest, Effect
 from tests.differential.steps import NODE_ID, View, fixed_step
 from tests.differential.user_steps import SCRAM_SHA_512
@@ -64,7 +64,7 @@ def _build_credential(name: str) -> ScramCredentialUpsertion:
 
 
 AVOIDED: Sequence[AvoidedRequest] = (
-    INCOMPLETE_VOTER_ENDPOINT,
+    MALFORMED_NODE,
     AvoidedRequest(
         name="a resource twice in AlterConfigs",
         reason="a real broker fails while building the response, and sends none",

@@ -225,10 +225,7 @@ def draw_alter_configs(rng: random.Random, _version: int) -> Message:
 
 
 def _has_prefixed_broker_id(resources) -> bool:
-    """Once it has stored a config for such an id, a real controller resigns when it enables eligible leader replicas.
-
-    That is the case signed-broker-id of docs/dev/unreported-defects.md.
-    """
+    """Return whether a broker id has a sign or a leading zero. Stored configs are compared only for plain ids."""
     names = [resource.resource_name for resource in resources if resource.resource_type == BROKER]
     return any(re.fullmatch(r"[+0]\d+", name) for name in names)
 
@@ -260,7 +257,7 @@ def draw_incremental_alter_configs(rng: random.Random, _version: int) -> Message
 
 
 def _draw_operation(rng: random.Random, value: str | None) -> int:
-    # A real controller resigns on an invalid operation, and on appending or subtracting null.
+    # The comparison covers only well-formed operations.
     operations = [ConfigOperation.SET] * 4 + [ConfigOperation.DELETE] * 2
     if value is not None:
         operations += [ConfigOperation.APPEND, ConfigOperation.SUBTRACT]

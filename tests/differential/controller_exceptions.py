@@ -1,12 +1,12 @@
 """The exceptions to the comparison of controllers. Every run exercises each entry, so none can become obsolete.
 
-`AVOIDED` requests are skipped, because they would leave the two sides in different states.
-`make long NAME=differential` sends each example on its own and checks its effect.
+`AVOIDED` requests are skipped, each for the reason that its entry gives.
+`make long NAME=differential` sends each example that has an effect on its own, and checks that effect.
 `ALLOWED_DIFFERENCES` are sent, and may differ only as described.
 
 Some requests are never generated:
 
-- UpdateRaftVoter, because the only voter is the leader, which crashes on it. The interop tests cover this API.
+- UpdateRaftVoter, because followers send it, and this quorum has none. The interop tests cover this API.
 - AddRaftVoter with a reachable endpoint, because the new voter would have to replicate the log.
 - Timeouts that are short enough to race.
 """
@@ -20,12 +20,9 @@ from kafkaproto.messages import (
     BrokerHeartbeatRequest,
     BrokerRegistrationRequest,
     ControllerRegistrationRequest,
-    CreateTopicsRequest,
     UpdateFeaturesRequest,
-    add_raft_voter_request,
 )
 from kafkaproto.messages.base import Message
-from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION
 from tests.differential.exceptions import AllowedDifference, AvoidedRequest, Difference, Effect
@@ -43,8 +40,6 @@ from tests.differential.steps import (
     build_heartbeat,
     build_topic_creation,
     build_topic_deletion,
-    build_uuid,
-    fixed_step,
 )
 from tests.releases import NEWEST_RELEASE
 
@@ -53,29 +48,22 @@ _MIN_LEVEL, _MAX_LEVEL = RANGES[NEWEST_RELEASE][METADATA_VERSION]
 _OLD_CONTROLLER_LEVELS = {4: 25, 5: 26, 6: 27}
 """The highest metadata.version by controller id. All differ, and all are below _MAX_LEVEL."""
 
-# Arbitrary ids that the random requests do not register.
 _BROKER_ID = 5
-_NEW_NODE_ID = 93
+"""An arbitrary id that the random requests do not register."""
 
 
-def _has_unrecordable_endpoint(message: Message, _view: View) -> bool:
+def _describes_malformed_node(message: Message, _view: View) -> bool:
+    if isinstance(message, AddRaftVoterRequest):
+        return not all(listener.name and listener.host for listener in message.listeners)
     if not isinstance(message, BrokerRegistrationRequest | ControllerRegistrationRequest):
         return False
     protocols = set(SecurityProtocol)
-    return any(
-        not listener.host or not listener.port or listener.security_protocol not in protocols
-        for listener in message.listeners
+    is_well_formed = all(
+        listener.host and listener.port and listener.security_protocol in protocols for listener in message.listeners
     )
-
-
-def _has_nameless_listener(message: Message, _view: View) -> bool:
-    return isinstance(message, BrokerRegistrationRequest) and any(not listener.name for listener in message.listeners)
-
-
-def _has_incomplete_voter_endpoint(message: Message, _view: View) -> bool:
-    if not isinstance(message, AddRaftVoterRequest):
-        return False
-    return any(not listener.name or not listener.host for listener in message.listeners)
+    if isinstance(message, BrokerRegistrationRequest):
+        is_well_formed &= message.broker_id >= 0 and all(listener.name for listener in message.listeners)
+    return not is_well_formed
 
 
 def _raises_kraft_version_among_others(message: Message, view: View) -> bool:
@@ -86,10 +74,6 @@ def _raises_kraft_version_among_others(message: Message, view: View) -> bool:
         return False
     features = [update.feature for update in message.feature_updates]
     return len(features) > 1 and KRAFT_VERSION in features
-
-
-def _has_negative_broker_id(message: Message, _view: View) -> bool:
-    return isinstance(message, BrokerRegistrationRequest) and message.broker_id < 0
 
 
 def _loses_directory_after_deletion(message: Message, view: View) -> bool:
@@ -131,23 +115,6 @@ def _build_offline_directory_heartbeat(view: View) -> Message:
     )
 
 
-def _build_unassigned_topic_creation() -> Step:
-    topic = CreatableTopic(name="placed", num_partitions=1, replication_factor=1)
-    return fixed_step(version=7, message=CreateTopicsRequest(topics=[topic]))
-
-
-def _build_nameless_voter_addition() -> Step:
-    listener = add_raft_voter_request.Listener(name="", host="127.0.0.1", port=1)
-    request = AddRaftVoterRequest(
-        cluster_id=None,
-        voter_id=_NEW_NODE_ID,
-        voter_directory_id=build_uuid(_NEW_NODE_ID),
-        timeout_ms=100,
-        listeners=[listener],
-    )
-    return fixed_step(version=1, message=request)
-
-
 def _build_blocked_upgrade() -> list[Step]:
     """Build an upgrade that several old controllers block, and then upgrade them so that they block no later step."""
     steps = []
@@ -159,12 +126,12 @@ def _build_blocked_upgrade() -> list[Step]:
     return steps
 
 
-INCOMPLETE_VOTER_ENDPOINT = AvoidedRequest(
-    name="a voter's endpoint without a name or a host",
-    reason="a real leader's raft thread fails, and the process exits without a response",
-    effect=Effect.CRASHES,
-    matches=_has_incomplete_voter_endpoint,
-    example=_build_nameless_voter_addition(),
+MALFORMED_NODE = AvoidedRequest(
+    name="a malformed id or endpoint of a node",
+    reason="the comparison covers only well-formed descriptions of nodes",
+    effect=None,
+    matches=_describes_malformed_node,
+    example=build_broker_registration(broker_id=-1),
 )
 
 AVOIDED: Sequence[AvoidedRequest] = (
@@ -175,22 +142,7 @@ AVOIDED: Sequence[AvoidedRequest] = (
         matches=_raises_kraft_version_among_others,
         example=build_feature_update({KRAFT_VERSION: 1, METADATA_VERSION: _MIN_LEVEL - 1}),
     ),
-    AvoidedRequest(
-        name="an endpoint that no record can hold",
-        reason="both return UNKNOWN_SERVER_ERROR, but a real controller fails while writing the record, and resigns",
-        effect=Effect.RESIGNS,
-        matches=_has_unrecordable_endpoint,
-        example=build_controller_registration(_NEW_NODE_ID, port=0),
-    ),
-    INCOMPLETE_VOTER_ENDPOINT,
-    AvoidedRequest(
-        name="a broker with a negative id",
-        reason="both register it, but a real controller loops forever when it places replicas on that broker alone",
-        effect=Effect.HANGS,
-        matches=_has_negative_broker_id,
-        example=build_broker_registration(broker_id=-1),
-        then=(build_heartbeat(broker_id=-1), _build_unassigned_topic_creation()),
-    ),
+    MALFORMED_NODE,
     AvoidedRequest(
         name="a directory offline after a topic was deleted",
         reason="if the broker was fenced during the deletion, a real controller still finds the partitions "
@@ -207,14 +159,6 @@ AVOIDED: Sequence[AvoidedRequest] = (
             build_heartbeat(_BROKER_ID),
         ),
         real_error=ErrorCode.UNKNOWN_SERVER_ERROR,
-    ),
-    # This entry must stay last, because the real node may not restart after its example.
-    AvoidedRequest(
-        name="a broker's listener without a name",
-        reason="the mock accepts it, while a real controller writes it and then crashes when it applies it",
-        effect=Effect.CRASHES,
-        matches=_has_nameless_listener,
-        example=build_broker_registration(_NEW_NODE_ID, listener=""),
     ),
 )
 

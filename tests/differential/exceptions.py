@@ -1,7 +1,7 @@
 """The two kinds of exception to the rule that a real node and the mock respond alike.
 
-An `AvoidedRequest` is skipped, because it would leave the two sides in different states. A request with an
-`AllowedDifference` is sent, and its responses may differ only as described.
+An `AvoidedRequest` is skipped, because it is outside the scope of the comparison, or would leave the two sides in
+different states. A request with an `AllowedDifference` is sent, and its responses may differ only as described.
 """
 
 from collections.abc import Callable, Sequence
@@ -16,10 +16,9 @@ from tests.differential.steps import Step, View
 
 
 class Effect(Enum):
-    """The effect of an avoided request on a real controller."""
+    """The effect of an avoided request on a real node."""
 
     RESIGNS = auto()
-    CRASHES = auto()
     HANGS = auto()
     RAISES_KRAFT_VERSION = auto()
     DIFFERS_LATER = auto()
@@ -32,7 +31,8 @@ class AvoidedRequest:
 
     name: str
     reason: str
-    effect: Effect
+    effect: Effect | None
+    """None for a request outside the scope of the comparison, whose example no test sends."""
     matches: Callable[[Message, View], bool]
     example: Step
     """A request of this kind, for a cluster at kraft.version 0."""

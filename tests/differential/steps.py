@@ -92,7 +92,7 @@ def build_directory_id(broker_id: int) -> uuid.UUID:
     return build_uuid(_FIRST_DIRECTORY_NUMBER + broker_id % _BROKER_SLOTS)
 
 
-def build_broker_registration(broker_id: int, *, listener: str = "PLAINTEXT") -> Step:
+def build_broker_registration(broker_id: int) -> Step:
     """Build the registration of a 4.4 broker with one log directory."""
 
     def build_request(view: View) -> Message:
@@ -100,7 +100,7 @@ def build_broker_registration(broker_id: int, *, listener: str = "PLAINTEXT") ->
             broker_id=broker_id,
             cluster_id=view.cluster_id,
             incarnation_id=build_incarnation_id(broker_id),
-            listeners=[broker_registration_request.Listener(name=listener, host="127.0.0.1", port=1)],
+            listeners=[broker_registration_request.Listener(name="PLAINTEXT", host="127.0.0.1", port=1)],
             features=[
                 broker_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
                 for name, (low, high) in RANGES[NEWEST_RELEASE].items()
@@ -123,14 +123,12 @@ def build_heartbeat(broker_id: int, *, fence: bool = False) -> Step:
     return Step(version=1, message=build_request)
 
 
-def build_controller_registration(
-    controller_id: int, *, port: int = 1, ranges: FeatureRanges = RANGES[NEWEST_RELEASE]
-) -> Step:
+def build_controller_registration(controller_id: int, *, ranges: FeatureRanges = RANGES[NEWEST_RELEASE]) -> Step:
     features = [
         controller_registration_request.Feature(name=name, min_supported_version=low, max_supported_version=high)
         for name, (low, high) in ranges.items()
     ]
-    listener = controller_registration_request.Listener(name="CONTROLLER", host="127.0.0.1", port=port)
+    listener = controller_registration_request.Listener(name="CONTROLLER", host="127.0.0.1", port=1)
     request = ControllerRegistrationRequest(controller_id=controller_id, listeners=[listener], features=features)
     return fixed_step(version=0, message=request)
 

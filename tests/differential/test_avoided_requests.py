@@ -1,7 +1,6 @@
 """Checks that each request that the comparisons avoid still has its declared effect on real Kafka, but not on the mock.
 
-The examples of a table share one real node, because it is slow to start. They run in the table's order, since a
-controller cannot restart after the last one.
+The examples of a table share one real node, because it is slow to start.
 """
 
 from pathlib import Path
@@ -31,14 +30,15 @@ def test_avoided_requests_affect_only_the_real_controller(kafka_tools: GetKafkaT
     effect_checks = {
         Effect.RESIGNS: _check_real_side_resigns,
         Effect.RAISES_KRAFT_VERSION: _check_real_side_raises_kraft_version,
-        Effect.CRASHES: _check_crash_and_reap_real_node,
-        Effect.HANGS: _check_hang_and_kill_real_node,
     }
     with running_pair(Scenario(metadata_version=NEWEST_RELEASE, quorum="static"), tmp_path / "node", Tally()) as pair:
         initial_epoch = pair.mock.read_leadership().epoch
         for avoided in controller_exceptions.AVOIDED:
+            if avoided.effect is None:
+                continue
             print(avoided.name)
-            _prepare_example(pair, avoided)
+            for step in avoided.before:
+                pair.compare(step)
             check_effect = effect_checks[avoided.effect]
             check_effect(pair, avoided)
         assert pair.mock.read_leadership().epoch == initial_epoch
@@ -47,24 +47,16 @@ def test_avoided_requests_affect_only_the_real_controller(kafka_tools: GetKafkaT
 def test_avoided_requests_affect_only_the_real_broker(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     kafka_tools(NEWEST)  # Skips the test if this release is unavailable.
     effect_checks = {Effect.HANGS: _check_real_broker_hangs, Effect.DIFFERS_LATER: _check_later_responses_differ}
-    # The request that crashes the node is also in the controller's table.
-    survivable = [avoided for avoided in broker_exceptions.AVOIDED if avoided.effect is not Effect.CRASHES]
     with running_broker_pair(metadata_version=NEWEST_RELEASE, directory=tmp_path, tally=Tally()) as pair:
-        for avoided in survivable:
+        for avoided in broker_exceptions.AVOIDED:
+            if avoided.effect is None:
+                continue
             print(avoided.name)
             for step in avoided.before:
                 pair.compare(step)
             assert pair.mock.send(avoided.example) != CLOSED
             check_effect = effect_checks[avoided.effect]
             check_effect(pair, avoided)
-
-
-def _prepare_example(pair: Pair, avoided: AvoidedRequest) -> None:
-    """Restart the real node if the previous example ended it, and send the steps that this example needs."""
-    if not pair.real_node.alive:
-        pair.real_node.restart()
-    for step in avoided.before:
-        pair.compare(step)
 
 
 def _check_example_response(pair: Pair, avoided: AvoidedRequest) -> None:
@@ -86,24 +78,6 @@ def _check_real_side_raises_kraft_version(pair: Pair, avoided: AvoidedRequest) -
     _check_example_response(pair, avoided)
     wait_until(lambda: pair.real.read_leadership().directory_id != NO_DIRECTORY, "kraft.version is raised")
     assert pair.mock.read_leadership().directory_id == NO_DIRECTORY
-
-
-def _check_crash_and_reap_real_node(pair: Pair, avoided: AvoidedRequest) -> None:
-    assert pair.real.send(avoided.example) == CLOSED
-    pair.mock.send(avoided.example)
-    wait_until(lambda: not pair.real_node.alive, "the real controller ends")
-    pair.real_node.kill()
-
-
-def _check_hang_and_kill_real_node(pair: Pair, avoided: AvoidedRequest) -> None:
-    for side in pair.sides:
-        side.update_view(avoided.example, side.send(avoided.example))
-    *preparation, hanging_step = avoided.then
-    for step in preparation:
-        assert pair.real.send(step) == pair.mock.send(step)
-    assert pair.mock.send(hanging_step) != CLOSED
-    pair.real.assert_no_response(hanging_step)
-    pair.real_node.kill()
 
 
 def _check_real_broker_hangs(pair: BrokerPair, avoided: AvoidedRequest) -> None:

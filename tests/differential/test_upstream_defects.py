@@ -1,4 +1,4 @@
-"""The reproductions of defects in Kafka and kio print what the pages on those defects show."""
+"""The reproductions of defects in Kafka and kio print what the page on those defects shows."""
 
 import re
 import subprocess
@@ -13,16 +13,15 @@ from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
 PAGE = (ROOT / "docs/dev/upstream-defects.md").read_text("utf-8")
-UNREPORTED_PAGE = (ROOT / "docs/dev/unreported-defects.md").read_text("utf-8")
 PROGRAM = DRIVERS_DIRECTORY / "KafkaDefects.java"
 DOCUMENTED_RELEASE = "4.4.0"
 # A row has its case in the first cell, and the output in the third.
-OUTPUTS = dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| `([^`]+)` \|", PAGE + UNREPORTED_PAGE, re.MULTILINE))
-SHORT_FORM_CASES = ["port-zero"]
+OUTPUTS = dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| `([^`]+)` \|", PAGE, re.MULTILINE))
+SHORT_FORM_CASES = ["offline-directory"]
 """Each case starts its own nodes, so only the long form runs them all."""
 
 
-def test_page_lists_each_case_of_the_program() -> None:
+def test_program_has_exactly_the_cases_of_the_page() -> None:
     assert set(OUTPUTS) == set(re.findall(r'cases\.put\("(.+?)"', PROGRAM.read_text("utf-8")))
 
 

@@ -1,7 +1,6 @@
 """Compares the mock's error codes for DescribeQuorum and the three voter APIs with real 4.4.0 controllers.
 
 A request with two defects shows which of them is checked first.
-No UpdateRaftVoter names the leader itself, because that crashes a real leader.
 """
 
 from __future__ import annotations

@@ -19,6 +19,7 @@ from scripts.metadata_hook import IndexHook
 
 _ROOT = Path(__file__).resolve().parents[2]
 _URL = "https://example.com/kafkaproto"
+_EXTERNAL_LINKS = set(re.findall(r"\]\((https://.*?)\)", (_ROOT / "README.md").read_text("utf-8")))
 _DEFINITION_COUNT = 286
 """The number of definitions in the bundled schema set with the decommission overlay."""
 
@@ -85,6 +86,10 @@ def _run(installed: Path, *arguments: str) -> subprocess.CompletedProcess[str]:
     return subprocess.run(command, cwd=installed, env=env, capture_output=True, text=True, timeout=60, check=False)
 
 
+def test_source_distribution_has_only_the_public_pages_on_defects(source: Path) -> None:
+    assert {page.name for page in source.rglob("*defect*.md")} == {"patch-defects.md", "upstream-defects.md"}
+
+
 def test_the_codec_runs_from_the_wheel(backend: str, installed: Path) -> None:
     """Definitions come from inside the package, and so does the codec in C."""
     result = _run(installed, "-c", _CODEC_PROGRAM, str(installed))
@@ -124,16 +129,16 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     (version,) = re.findall(r"^Version: (.*)$", metadata, re.MULTILINE)
     markdown_links = re.findall(r"\]\((.*?)\)", metadata)
     project_urls = re.findall(r"^Project-URL: \w+, (.*)$", metadata, re.MULTILINE)
-    links = {*markdown_links, *project_urls}
+    links = {*markdown_links, *project_urls} - _EXTERNAL_LINKS
     files = {re.sub(f"^{_URL}/(blob|raw)/v{version}/", "", link) for link in links} - {_URL, f"{_URL}/issues"}
     assert {"docs", "CHANGELOG.md", "docs/guides/installing.md"} <= files
     assert f"{_URL}/raw/v{version}/docs/pictures/stopped-roll.svg" in links
     assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []
 
 
-def test_metadata_has_no_links_without_a_project_url(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_metadata_has_no_links_to_files_without_a_project_url(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("KAFKAPROTO_URL", raising=False)
     metadata = {"version": "1.0"}
     IndexHook(root=str(_ROOT), config={}).update(metadata)
     assert metadata.keys() == {"version", "readme"}
-    assert "](" not in str(metadata["readme"])
+    assert set(re.findall(r"\]\((.*?)\)", str(metadata["readme"]))) == _EXTERNAL_LINKS

@@ -20,10 +20,9 @@ The leader then sends ApiVersions to the new voter, which can lead to further er
 A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
 sets AckWhenCommitted to false.
 
-A real leader crashes on a listener without a name, or if the endpoint that it connects to has no host. The mock does
-not crash. It also does not check that the new voter has caught up with the log. From its first fetch on, the voter
-counts towards the majority with the offset that it has reached. A voter that never fetches is simulated, and
-acknowledges every record at once.
+The mock does not check that the new voter has caught up with the log. From its first fetch on, the voter counts towards
+the majority with the offset that it has reached. A voter that never fetches is simulated, and acknowledges every record
+at once.
 """
 
 from __future__ import annotations

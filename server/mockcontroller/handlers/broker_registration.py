@@ -12,7 +12,7 @@ Errors, in this order:
 5. BROKER_ID_NOT_REGISTERED (102) for a broker that migrates from ZooKeeper.
 6. INVALID_REGISTRATION (119) from metadata.version 17 on, if there are no log directories, or if one is reserved, is
    duplicated, or belongs to another broker.
-7. UNKNOWN_SERVER_ERROR (-1) for an invalid endpoint. A real controller also resigns; the mock does not.
+7. UNKNOWN_SERVER_ERROR (-1) for an invalid endpoint.
 8. UNSUPPORTED_VERSION (35) for a feature whose range excludes the finalized level, which is 0 if there is none.
 9. INVALID_REGISTRATION (119) if the request does not list metadata.version, from release 4.0 on.
 10. UNSUPPORTED_VERSION (35) if the request does not list another finalized feature.

@@ -5,8 +5,7 @@ Errors, in this order:
 1. CLUSTER_AUTHORIZATION_FAILED (31) without CLUSTER_ACTION.
 2. NOT_CONTROLLER (41) if the node is not active.
 3. UNSUPPORTED_VERSION (35) below metadata.version 15.
-4. UNKNOWN_SERVER_ERROR (-1) for an endpoint with an unknown security protocol, an empty host or port 0. A real
-   controller also resigns; the mock does not.
+4. UNKNOWN_SERVER_ERROR (-1) for an endpoint with an unknown security protocol, an empty host or port 0.
 
 As in Kafka, all of these are accepted:
 
@@ -90,7 +89,7 @@ def endpoints_of(listeners: Sequence[AnyListener]) -> tuple[Endpoint, ...]:
 
 
 def unrecordable_listener(listeners: Sequence[AnyListener]) -> AnyListener | None:
-    """Return the first listener that a real controller cannot write to the log, or ``None`` if all are valid.
+    """Return the first invalid listener, or ``None`` if all are valid.
 
     Such a listener has no host, no port or an unknown security protocol. If a name is duplicated, only its last address
     is checked, since that address replaces the earlier ones.

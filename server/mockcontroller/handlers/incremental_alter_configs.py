@@ -3,7 +3,7 @@
 The errors of one resource are those of ``configs.changes``. Its operations can also fail, in the order of the configs:
 
 * INVALID_CONFIG (40) if a value is appended to, or subtracted from, a config that is not a list.
-* UNKNOWN_SERVER_ERROR (-1) for an unknown operation or a null list. A real controller also resigns.
+* UNKNOWN_SERVER_ERROR (-1) for an unknown operation or a null list.
 
 As on a real controller, setting null deletes a config, and the last of duplicate operations wins. With validation on, a
 null value, a duplicate and an unknown operation get INVALID_REQUEST (42), as from a real broker.

@@ -18,8 +18,6 @@ Every response names the leader, except for CLUSTER_AUTHORIZATION_FAILED (31).
 
 Success is sent before the commit. A record is written even if nothing changes, except at kraft.version 0, where a real
 leader keeps the update in memory for a later upgrade and the mock does not.
-
-A real leader from 4.1 on crashes on an update of itself. The mock applies it, as 4.0 did.
 """
 
 from __future__ import annotations

@@ -12,7 +12,6 @@ import java.nio.file.Path;
 import java.util.*;
 import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 import org.apache.kafka.clients.admin.*;
 import org.apache.kafka.common.KafkaFuture;
@@ -41,7 +40,7 @@ public class KafkaDefects {
     private static final ConfigResource ALL_BROKERS = new ConfigResource(ConfigResource.Type.BROKER, "");
     private static final ConfigResource OWN_BROKER = new ConfigResource(ConfigResource.Type.BROKER, "1");
     private static final int RESPONSE_TIMEOUT_MS = 15_000;
-    /** The time that a node gets to apply a change, to resign or to exit. */
+    /** The time that a node gets to apply a change or to resign. */
     private static final int SETTLE_MS = 3_000;
 
     public static void main(String[] arguments) throws Exception {
@@ -54,13 +53,6 @@ public class KafkaDefects {
         cases.put("offline-directory", KafkaDefects::loseDirectoryOfDeletedTopic);
         cases.put("cleared-elr", KafkaDefects::deleteTopicWithClearedElr);
         cases.put("cancelled-reassignment", KafkaDefects::removeLastKnownLeader);
-        cases.put("nameless-broker-listener", KafkaDefects::registerNamelessListener);
-        cases.put("nameless-voter-listener", KafkaDefects::addNamelessVoter);
-        cases.put("leader-update", KafkaDefects::updateLeader);
-        cases.put("negative-broker-id", KafkaDefects::placeOnNegativeId);
-        cases.put("port-zero", KafkaDefects::registerPortZero);
-        cases.put("null-append", KafkaDefects::appendNull);
-        cases.put("signed-broker-id", KafkaDefects::enableElrAfterSignedId);
         cases.put("duplicate-resource", KafkaDefects::alterResourceTwice);
         cases.put("duplicate-unknown-resource", KafkaDefects::alterUnknownResourceTwice);
         cases.put("early-fetch", KafkaDefects::fetchBeforeAuthorizerIsReady);
@@ -142,7 +134,7 @@ public class KafkaDefects {
         var broker = new SimulatedBroker(node, 5);
         broker.createTopic();
         broker.setFenced(true);
-        node.require(node.controllerPort, 1, buildTopicChange(AlterConfigOp.OpType.SET, "min.insync.replicas", "2"));
+        node.require(node.controllerPort, 1, buildTopicChange("min.insync.replicas", "2"));
         node.deleteTopic();
         broker.crash();
         return node.observe(3, broker.registration);
@@ -157,8 +149,7 @@ public class KafkaDefects {
         added.setFenced(false);
         // It stays fenced, so that the reassignment cannot complete.
         new SimulatedBroker(node, 7).register();
-        node.require(node.controllerPort, 1,
-            buildTopicChange(AlterConfigOp.OpType.SET, "unclean.leader.election.enable", "true"));
+        node.require(node.controllerPort, 1, buildTopicChange("unclean.leader.election.enable", "true"));
         node.require(node.controllerPort, 0, buildReassignment(List.of(6, 7)));
         original.setFenced(true);
         added.setFenced(true);
@@ -166,68 +157,6 @@ public class KafkaDefects {
         original.crash();
         original.register();
         return node.observe(1, added.buildHeartbeat());
-    }
-
-    private static String registerNamelessListener() throws Exception {
-        Node node = Node.startController();
-        var registration = new SimulatedBroker(node, 5).registration;
-        registration.listeners().iterator().next().setName("");
-        return node.observe(3, registration);
-    }
-
-    private static String addNamelessVoter() throws Exception {
-        var request = new AddRaftVoterRequestData()
-            .setClusterId(CLUSTER_ID).setVoterId(2).setVoterDirectoryId(Uuid.randomUuid()).setTimeoutMs(100);
-        Node node = Node.startController();
-        request.listeners().add(new AddRaftVoterRequestData.Listener().setHost(HOST).setPort(node.controllerPort));
-        return node.observe(0, request);
-    }
-
-    private static String updateLeader() throws Exception {
-        Node node = new Node(1);
-        node.settings.add("controller.quorum.bootstrap.servers=" + HOST + ":" + node.controllerPort);
-        node.format("--standalone");
-        node.start();
-        var quorum = node.describeQuorum();
-        var request = new UpdateRaftVoterRequestData()
-            .setClusterId(CLUSTER_ID).setCurrentLeaderEpoch(quorum.leaderEpoch())
-            .setVoterId(node.id).setVoterDirectoryId(quorum.currentVoters().get(0).replicaDirectoryId());
-        request.kRaftVersionFeature().setMaxSupportedVersion((short) 1);
-        request.listeners().add(
-            new UpdateRaftVoterRequestData.Listener().setName("CONTROLLER").setHost(HOST).setPort(node.controllerPort));
-        return node.observe(0, request);
-    }
-
-    private static String placeOnNegativeId() throws Exception {
-        Node node = Node.startController();
-        var broker = new SimulatedBroker(node, -1);
-        broker.register();
-        broker.setFenced(false);
-        String outcome = node.observe(7, buildTopicCreation());
-        return outcome + "; heartbeat: " + node.describeResponse(node.controllerPort, 1, broker.buildHeartbeat());
-    }
-
-    private static String registerPortZero() throws Exception {
-        var request = new ControllerRegistrationRequestData().setControllerId(2).setIncarnationId(Uuid.randomUuid());
-        request.listeners().add(new ControllerRegistrationRequestData.Listener().setName("CONTROLLER").setHost(HOST));
-        return Node.startController().observe(0, request);
-    }
-
-    private static String appendNull() throws Exception {
-        Node node = Node.startController();
-        new SimulatedBroker(node, 5).createTopic();
-        return node.observe(1, buildTopicChange(AlterConfigOp.OpType.APPEND, "cleanup.policy", null));
-    }
-
-    private static String enableElrAfterSignedId() throws Exception {
-        Node node = Node.startCombined();
-        var update = new UpdateFeaturesRequestData.FeatureUpdateKey().setFeature("eligible.leader.replicas.version");
-        var request = new UpdateFeaturesRequestData();
-        request.featureUpdates().add(update.setUpgradeType(FeatureUpdate.UpgradeType.SAFE_DOWNGRADE.code()));
-        node.require(node.controllerPort, 1, request);
-        node.setConfigs(new ConfigResource(ConfigResource.Type.BROKER, "+1"), "log.roll.ms=9000");
-        update.setMaxVersionLevel((short) 1).setUpgradeType(FeatureUpdate.UpgradeType.UPGRADE.code());
-        return node.observe(1, request);
     }
 
     private static String alterResourceTwice() throws Exception {
@@ -385,11 +314,11 @@ public class KafkaDefects {
         return request;
     }
 
-    private static ApiMessage buildTopicChange(AlterConfigOp.OpType operation, String name, String value) {
+    private static ApiMessage buildTopicChange(String name, String value) {
         var resource = new IncrementalAlterConfigsRequestData.AlterConfigsResource()
             .setResourceType(ConfigResource.Type.TOPIC.id()).setResourceName(TOPIC);
         resource.configs().add(new IncrementalAlterConfigsRequestData.AlterableConfig()
-            .setConfigOperation(operation.id()).setName(name).setValue(value));
+            .setConfigOperation(AlterConfigOp.OpType.SET.id()).setName(name).setValue(value));
         var request = new IncrementalAlterConfigsRequestData();
         request.resources().add(resource);
         return request;
@@ -514,13 +443,8 @@ public class KafkaDefects {
         void formatWithVoters(List<Node> voters) throws Exception {
             var entries = voters.stream().map(voter -> voter.id + "@" + HOST + ":" + voter.controllerPort);
             settings.add("controller.quorum.voters=" + entries.collect(Collectors.joining(",")));
-            format();
-        }
-
-        void format(String... options) throws Exception {
-            var arguments = new ArrayList<>(
-                List.of("kafka.tools.StorageTool", "format", "--cluster-id=" + CLUSTER_ID, "--config=" + configFile));
-            Collections.addAll(arguments, options);
+            var arguments =
+                List.of("kafka.tools.StorageTool", "format", "--cluster-id=" + CLUSTER_ID, "--config=" + configFile);
             if (startJava(arguments).waitFor() != 0) {
                 throw new IOException("cannot format " + directory);
             }
@@ -606,9 +530,7 @@ public class KafkaDefects {
         String observe(int version, ApiMessage request) throws Exception {
             int epoch = describeQuorum().leaderEpoch();
             String response = describeResponse(controllerPort, version, request);
-            if (process.waitFor(SETTLE_MS, TimeUnit.MILLISECONDS)) {
-                return "exits";
-            }
+            Thread.sleep(SETTLE_MS);
             return response + (retry(this::describeQuorum).leaderEpoch() > epoch ? "; resigns" : "; still leads");
         }
 

@@ -1,12 +1,11 @@
 """The manual's pages and files can be found, and the errors that it quotes exist."""
 
 import re
-from pathlib import Path
 
 import pytest
 
 from scripts.site import conf
-from scripts.site.contents import OMITTED_PAGE, TOOL_GROUPS
+from scripts.site.contents import TOOL_GROUPS
 
 from .console import ROOT
 from .pages import read_manual
@@ -60,10 +59,3 @@ def test_start_page_links_to_each_page_of_its_tool(group):
     assert f"](docs/{start_page}.md)" in MANUAL["README.md"]
     # The table of all messages exists only on the site, so a link to it would be dead in the repository.
     assert set(pages) - set(linked_pages) <= {"messages"}
-
-
-def test_no_page_names_the_page_that_the_site_omits():
-    pages = [*ROOT.glob("*.md"), *(ROOT / "docs").rglob("*.md")]
-
-    assert (ROOT / "docs" / OMITTED_PAGE).exists()
-    assert [page.name for page in pages if Path(OMITTED_PAGE).name in page.read_text("utf-8")] == []

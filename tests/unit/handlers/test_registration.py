@@ -99,7 +99,7 @@ async def test_repeated_listener_keeps_its_first_position_and_its_last_address()
 
 
 @pytest.mark.parametrize("security_protocol", [-1, 4, 32767])
-async def test_unknown_security_protocol_is_rejected_and_the_node_stays_active(security_protocol):
+async def test_unknown_security_protocol_is_rejected_without_a_change(security_protocol):
     """The known protocols have the ids 0 to 3."""
     async with running_controller() as peer:
         record_count = len(peer.records)

@@ -92,7 +92,6 @@ async def test_update_replaces_the_voters_endpoints() -> None:
 
 
 async def test_update_of_the_leader_itself_is_accepted() -> None:
-    """The mock differs on purpose: this request stops a real leader with a fatal error."""
     async with running_controller(DYNAMIC_QUORUM) as peer:
         response = await update_voter(peer, SELF)
 
