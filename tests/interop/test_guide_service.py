@@ -65,7 +65,7 @@ def test_loss_and_its_cause_are_still_in_a_small_terminal_at_the_end(tmp_path):
     # The shell's prompt takes the last of the 24 rows.
     screen = "\n".join(rows[-23:])
     assert [text for text in ("1 lost: ", "lost input: ", "usual cause: ") if text not in screen] == [], screen
-    assert "\n    every-fault --faults" in screen
+    assert "\n    --faults" in screen
 
 
 def test_service_that_commits_last_only_repeats_a_record(tmp_path):

@@ -12,15 +12,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TextIO, cast
 
 import trio
 
-from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.tools.arguments import USAGE
 from mockcontroller.command.every_fault_output import ReportOptions, TolerantStream, print_failure
 from mockcontroller.command.every_fault_parser import NAME, build_parser
 from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.command.every_fault_signals import Interruption, list_hangups
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, add_real_brokers, mock_options
 from mockcontroller.failure_points.modes import (
+    TRIAL_ERRORS,
     AnySettings,
     build_redactor,
     build_settings,
@@ -30,8 +29,7 @@ from mockcontroller.failure_points.modes import (
 )
 from mockcontroller.failure_points.process.commands import build_client
 from mockcontroller.failure_points.report.redaction import Redactor
-from mockcontroller.failure_points.rerun_commands import format_rerun_commands
-from mockcontroller.node.errors import RealBrokerError
+from mockcontroller.failure_points.report.title import name_program
 from mockcontroller.options.table import check
 
 if TYPE_CHECKING:
@@ -83,7 +81,7 @@ def main(argv: Sequence[str], name: str = NAME) -> int:
     stderr = cast("TextIO", TolerantStream(sys.stderr))
     # This lasts until the reports are written, so that a repeated Ctrl-C cannot discard them.
     with interruption.defer(signal.SIGINT, *list_hangups()), redirect_stderr(stderr):
-        exit_code = _run_and_report(parser, invocation, interruption, own_arguments)
+        exit_code = _run_and_report(parser, invocation, interruption)
     if interruption.signal_number is not None:
         raise SystemExit(_EXIT_SIGNAL_BASE + interruption.signal_number)
     return exit_code
@@ -118,10 +116,10 @@ def _run_trial(parser: argparse.ArgumentParser, invocation: _Invocation, interru
     """Return the report, or print why there is none."""
     client, setup, options, settings, _, redactor = invocation
     try:
-        with show_progress(settings, redactor) as monitor:
+        with redactor.output_secrets.activate(), show_progress(settings, redactor) as monitor:
             run = partial(run_trial, client, options, settings, monitor, setup)
             report = trio.run(interruption.run, run, monitor)
-    except (BaselineFailedError, DirectoryError, RealBrokerError, TimeoutError) as error:
+    except TRIAL_ERRORS as error:
         print_failure(parser.prog, redactor.text(str(error)))
         return None
     except (ValueError, OSError) as error:
@@ -131,20 +129,15 @@ def _run_trial(parser: argparse.ArgumentParser, invocation: _Invocation, interru
     return report
 
 
-def _run_and_report(
-    parser: argparse.ArgumentParser, invocation: _Invocation, interruption: Interruption, own_arguments: Sequence[str]
-) -> int:
-    """Run the trial, write its reports without passwords, and return the exit code."""
-    redactor = invocation.redactor
-    command = list(map(redactor.text, invocation.client.words))
+def _run_and_report(parser: argparse.ArgumentParser, invocation: _Invocation, interruption: Interruption) -> int:
+    """Run the trial, write its reports without secrets, and return the exit code."""
     with interruption.defer(signal.SIGTERM):
         report = _run_trial(parser, invocation, interruption)
     # From here on SIGTERM ends the process, since a pager or a named pipe can stall a report.
     if report is None:
         return EXIT_USAGE
-    rerun_commands = format_rerun_commands(report, list(map(redactor.text, own_arguments)), command, parser.prog)
-    report = redactor.report(report)._replace(commands=rerun_commands)
-    errors = invocation.reports.write_files(report, command)
+    report = invocation.redactor.report(report)
+    errors = invocation.reports.write_files(report, name_program(invocation.client.words))
     errors += invocation.reports.print_report(report)
     if report.error is not None:
         errors.insert(0, report.error)

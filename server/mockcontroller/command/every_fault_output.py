@@ -6,7 +6,7 @@ import io
 import json
 import os
 import sys
-from collections.abc import Callable, Sequence
+from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -21,7 +21,6 @@ from mockcontroller.failure_points.process.client_output import strip_control_co
 from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.results import WIDE, Report
-from mockcontroller.failure_points.report.shell_quoting import quote_command
 
 
 class TolerantStream(io.TextIOBase):
@@ -76,12 +75,12 @@ class ReportOptions(NamedTuple):
         if len(set(files)) < len(files):
             raise OptionError(f"--html {self.html}: is already the file of --junit-xml")
 
-    def write_files(self, report: Report, command: Sequence[str]) -> list[str]:
+    def write_files(self, report: Report, title: str) -> list[str]:
         """Write each requested file. Returns an error for each that has failed."""
         errors = []
         writers: dict[str, Callable[[str], None]] = {
-            "--junit-xml": partial(write_junit, report, name=quote_command(command)),
-            "--html": partial(write_page, report, title=quote_command(command), commands=report.commands or {}),
+            "--junit-xml": partial(write_junit, report, name=title),
+            "--html": partial(write_page, report, title=title),
         }
         for option, path in self._paths.items():
             try:

@@ -23,6 +23,7 @@ from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.settings import REPEATED_SETTINGS, SERVICE_BROKER_COUNT
 from mockcontroller.failure_points.modes import (
     SETTING_DEFAULTS,
+    TRIAL_ERRORS,
     build_redactor,
     build_settings,
     build_setup,
@@ -78,6 +79,9 @@ if TYPE_CHECKING:
         input_command: str | Sequence[str]
         instances: int
 
+
+# pytest would show the arguments of these frames, and so the user's command line.
+__tracebackhide__ = True
 
 TYPICAL_IDS = (3000, 3001, 3002)
 
@@ -145,6 +149,14 @@ async def aevery_fault(
 ) -> Report:
     """The async form of `every_fault`, for code that already runs in trio, with the same arguments and report."""
     require_trio("aevery_fault()", "`await asyncio.to_thread(every_fault, ...)`")
+    try:
+        return await _run_with_keywords(function, options)
+    except (*TRIAL_ERRORS, OptionError) as error:
+        # These errors explain themselves, whereas pytest would show the arguments of the frame that has raised them.
+        raise error.with_traceback(None) from None
+
+
+async def _run_with_keywords(function: Callable[[Any], object] | Sequence[str], options: Mapping[str, Any]) -> Report:
     remaining_options: dict[str, Any] = {**options}
     runner_options = {}
     for name in SETTINGS:
@@ -168,12 +180,13 @@ async def aevery_fault(
     check(cluster_options)
     redactor = build_redactor(cluster_options, commands, settings)
     try:
-        report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
-    except (BaselineFailedError, OptionError) as error:
-        error.args = (redactor.text(str(error)),)
+        with redactor.output_secrets.activate():
+            report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)
+    except (*TRIAL_ERRORS, OptionError) as error:
+        error.args = tuple(redactor.text(part) if isinstance(part, str) else part for part in error.args)
         raise
 
-    report = redactor.report(report)
+    report = redactor.report(report)._replace(is_function=isinstance(client, Function))
     if isinstance(client, Command) and not callable(setup):
         own_arguments = [redactor.text(argument) for argument in format_arguments(options)]
         command = [redactor.text(word) for word in client.words]

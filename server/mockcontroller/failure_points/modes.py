@@ -8,8 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.event_loops import unwrap_exception_group
 from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.admin.trial import run_admin_trial
+from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.cases.limits import check_minimums
 from mockcontroller.failure_points.delivery.faults.syntax import (
     check_admin_faults,
@@ -22,6 +24,7 @@ from mockcontroller.failure_points.process.client_under_test import ClientUnderT
 from mockcontroller.failure_points.process.commands import parse_command
 from mockcontroller.failure_points.report.monitor import Monitor, Progress
 from mockcontroller.failure_points.report.redaction import Redactor
+from mockcontroller.node.errors import RealBrokerError
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
@@ -31,6 +34,9 @@ AnySettings = AdminSettings | DeliverySettings
 
 SETTING_DEFAULTS = AdminSettings._field_defaults | DeliverySettings._field_defaults
 """The default of each setting of every-fault itself, in both modes. All other options configure the mock cluster."""
+
+TRIAL_ERRORS = (BaselineFailedError, DirectoryError, RealBrokerError, TimeoutError)
+"""The errors with which a trial that has valid options can end."""
 
 
 def build_settings(values: Mapping[str, Any], options: Mapping[str, Any]) -> AnySettings:

@@ -17,6 +17,9 @@ import pytest
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report.results import Report, Result
 
+# pytest would show the arguments of these frames, and so the user's command line.
+__tracebackhide__ = True
+
 EveryFault = Callable[..., Any]
 """The type of the fixture ``every_fault``, which is a function. A trio test must await the result of that function."""
 
@@ -110,17 +113,10 @@ def _check_result(result: Result, report: Report) -> None:
 
 
 def _list_rerun_lines(result: Result, report: Report) -> list[str]:
-    """Return the lines that say how to run a case again.
+    """Return the lines that say how to run a case again, by options and by the keywords that a test passes."""
+    from mockcontroller.failure_points.report.reruns import list_rerun_lines, select_case
 
-    If the lines give only command-line options, a further line has the same options as keyword arguments, since a test
-    passes its options that way.
-    """
-    from mockcontroller.failure_points.report.reruns import describe_rerun, select_case
-
-    if report.commands is None:
+    if report.is_function:
         return []
-    rerun = describe_rerun(report, result, report.commands[result.name])
-    if not rerun.advice:
-        return rerun.list_lines()
     keywords = ", ".join(f"{name}={value!r}" for name, value in select_case(result).items())
-    return [*rerun.list_lines(), f"as keywords of every_fault: {keywords}"]
+    return [*list_rerun_lines(result), f"as keywords of every_fault: {keywords}"]

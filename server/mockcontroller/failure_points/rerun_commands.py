@@ -14,22 +14,17 @@ from mockcontroller.options.table import OPTIONS, YES_OR_NO, flag
 if TYPE_CHECKING:
     from mockcontroller.failure_points.report.results import Report
 
-_OPTIONS_NOT_RERUN = (*CASE_OPTIONS, "--format", "--junit-xml", "--html")
-"""The options that select cases or reports. The command line that reruns a single case omits them."""
 
-
-def format_rerun_commands(
-    report: Report, own_arguments: Sequence[str], command: Sequence[str], program: str = "mock-controller every-fault"
-) -> dict[str, str]:
+def format_rerun_commands(report: Report, own_arguments: Sequence[str], command: Sequence[str]) -> dict[str, str]:
     """Return the shell command that runs each case again, by the name of the case.
 
     ``own_arguments`` are the options of every-fault, which stand before ``--``. ``command`` is the client's command,
     which stands after ``--``.
     """
-    kept_arguments = _remove_options(own_arguments, _OPTIONS_NOT_RERUN)
+    kept_arguments = _remove_options(own_arguments, CASE_OPTIONS)
     commands = {}
     for result in report.results:
-        arguments = [*program.split(), *list_case_arguments(result)]
+        arguments = ["mock-controller", "every-fault", *list_case_arguments(result)]
         commands[result.name] = shlex.join([*arguments, *kept_arguments, "--", *command])
     return commands
 
@@ -56,15 +51,14 @@ def format_arguments(keywords: Mapping[str, object]) -> Iterator[str]:
 
 
 def _remove_options(arguments: Sequence[str], options: Sequence[str]) -> list[str]:
-    """Return the arguments without these options, written as either ``--name value`` or ``--name=value``."""
+    """Return the arguments without these options and their values."""
     remaining: list[str] = []
     skip_value = False
     for argument in arguments:
-        name, _, _ = argument.partition("=")
         if skip_value:
             skip_value = False
         elif argument in options:
             skip_value = True
-        elif name not in options:
+        else:
             remaining.append(argument)
     return remaining

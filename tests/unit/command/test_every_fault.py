@@ -9,7 +9,7 @@ Covers P3 of docs/dev/requirements.md.
 from __future__ import annotations
 
 import json
-import os
+import shlex
 import subprocess
 import sys
 from pathlib import Path
@@ -95,6 +95,7 @@ def test_json_report_describes_a_failure_after_the_change_was_made(failed_run):
         "rerun": "done",
         "tries": runs_per_failing_case,
         "wrong": runs_per_failing_case,
+        "reproduce": ["--faults", "drop=after@UnregisterController#1"],
     }
 
 
@@ -111,15 +112,13 @@ def test_html_report_shows_the_severity_of_each_case(failed_run):
     assert "9990" in text
 
 
-def test_failed_case_prints_a_command_that_reproduces_it(client_without_retries: tuple[str, ...]) -> None:
+def test_failed_case_prints_the_options_that_reproduce_it(client_without_retries: tuple[str, ...]) -> None:
     result = run_every_fault(
         "--register=9990=4.0", "--faults=drop=after@UnregisterController", "--", *client_without_retries
     )
     assert result.returncode == 1
     line = next(line.strip() for line in result.stdout.splitlines() if "drop=after@UnregisterController#1'" in line)
-    path = f"{MOCK_CONTROLLER.parent}{os.pathsep}{os.environ['PATH']}"
-    environment = {**os.environ, "PATH": path}
-    rerun = subprocess.run(line, shell=True, capture_output=True, text=True, check=False, env=environment)
+    rerun = run_every_fault("--register=9990=4.0", *shlex.split(line), "--", *client_without_retries)
     assert rerun.returncode == 1
     assert "\n1 case in " in rerun.stdout
 

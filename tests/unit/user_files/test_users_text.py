@@ -13,7 +13,7 @@ from tests.unit.user_files.samples import DATA
 # Prints a password and its arguments, sends ApiVersions v0, and fails if no response arrives.
 CLIENT_SCRIPT = """
 import socket, sys
-print("wonderland", *sys.argv[2:])
+print("\x1b[1m wonderland", *sys.argv[2:])
 with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
     server.sendall(bytes.fromhex("0000000a00120000000000010000"))
     sys.exit(not server.recv(1))
@@ -28,7 +28,7 @@ def test_every_report_format_hides_passwords_and_xml_escapes_markup(tmp_path, mo
         "-Sc",
         CLIENT_SCRIPT,
         "{bootstrap_controller}",
-        "\x1b[1m<b>",
+        "<b>",
         "--password",
         "it's hunter2",
     ]
@@ -38,7 +38,7 @@ def test_every_report_format_hides_passwords_and_xml_escapes_markup(tmp_path, mo
     for report in (printed.out, (tmp_path / "r.html").read_text(), (tmp_path / "r.xml").read_text()):
         assert "[hidden]" in report
         assert not re.search("wonderland|hunter2", report)
-    assert "<b>" in ElementTree.parse("r.xml").getroot().get("name")
+    assert "<b>" in ElementTree.parse("r.xml").find("testcase/failure").text
 
 
 @pytest.mark.parametrize(

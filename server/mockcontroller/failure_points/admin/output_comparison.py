@@ -7,6 +7,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 
 from mockcontroller.failure_points.process.client_output import strip_control_codes
+from mockcontroller.failure_points.process.secrets import hide_secrets
 
 # Kafka prints a UUID as 22 characters of base64, of which the last encodes only two bits. The pattern requires a
 # capital letter, so that it does not match an ordinary long word.
@@ -54,8 +55,8 @@ class OutputComparison:
         """Return a message for each of ``lines`` that the first reference lacks, and for each line that only it has."""
         actual = self._mask(lines)
         expected = self._mask(self.references[0])
-        surplus = [f"unexpected output: {line}" for line in actual - expected]
-        missing = [f"missing output: {line}" for line in expected - actual]
+        surplus = [f"unexpected output: {hide_secrets(line)}" for line in actual - expected]
+        missing = [f"missing output: {hide_secrets(line)}" for line in expected - actual]
         return surplus + missing
 
     def _mask(self, lines: Sequence[str]) -> Counter[str]:

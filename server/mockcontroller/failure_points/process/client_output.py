@@ -64,7 +64,6 @@ def find_error_line(output: str) -> str | None:
     lines = _abridge_output(output)
     if len(lines) > 1:
         lines = [line for line in lines if not line[0].isspace() and _ERROR_LINE.search(line)]
-    # A long line is dropped instead of shortened, since redaction would not recognize a password that is cut in two.
     return lines[-1] if lines and len(lines[-1]) <= _MAX_QUOTED_LENGTH else None
 
 

@@ -17,6 +17,7 @@ import trio
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.process.client_result import ClientResult
+from mockcontroller.failure_points.process.secrets import hide_secrets
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
 
 OUTPUT_BYTES = 20_000
@@ -149,15 +150,16 @@ def _explain_failed_start(program: str, error: OSError) -> str:
 
 def _read_tail(output: IO[bytes]) -> str:
     size = output.seek(0, os.SEEK_END)
-    output.seek(max(0, size - OUTPUT_BYTES - 1))
+    output.seek(max(0, size - 2 * OUTPUT_BYTES))
     return decode_tail(output.read())
 
 
 def decode_tail(output: bytes) -> str:
-    """Return the last `OUTPUT_BYTES` bytes of an output as text.
+    """Return the last `OUTPUT_BYTES` bytes of an output as text, without secrets.
 
-    If the cut splits a line, the rest of that line is dropped too, or in a very long line the rest of the word.
-    Redaction would not recognize a password that is cut in two.
+    The earlier bytes serve to recognize a secret that the cut splits. If the cut splits a line, the rest of that line
+    is dropped too, or in a very long line the rest of the word.
     """
-    tail = output[-OUTPUT_BYTES:].decode("utf-8", "replace")
+    cut = len(output[:-OUTPUT_BYTES].decode("utf-8", "replace"))
+    tail = hide_secrets(output.decode("utf-8", "replace"), start=cut)
     return _CUT_TEXT.sub("…", tail, count=1) if len(output) > OUTPUT_BYTES else tail

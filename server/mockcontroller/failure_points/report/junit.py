@@ -7,6 +7,7 @@ import os
 from xml.etree import ElementTree
 
 from mockcontroller.failure_points.process.client_output import strip_control_codes
+from mockcontroller.failure_points.report.reruns import list_rerun_lines
 from mockcontroller.failure_points.report.results import Report, describe_result
 
 
@@ -30,7 +31,8 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
             failure = ElementTree.SubElement(
                 test_case, "failure", type=result.outcome.value, message=describe_result(result)
             )
-            lines = (*result.difference, *result.explanation, strip_control_codes(result.output))
+            output = strip_control_codes(result.output)
+            lines = (*result.difference, *result.explanation, *list_rerun_lines(result), output)
             failure.text = _replace_unprintable("\n".join(lines))
     for case_name in report.not_run:
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name=case_name)

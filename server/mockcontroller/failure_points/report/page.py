@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
 from html import escape
 from os import PathLike
 from pathlib import Path
@@ -19,8 +18,8 @@ _LIVE_PAGE_STYLE = Path(__file__).parents[2] / "control" / "page" / "page.css"
 _STYLE = Path(__file__).parent / "html" / "report.css"
 
 
-def write_page(report: Report, path: str | PathLike[str], title: str, commands: Mapping[str, str]) -> None:
-    """Write the HTML report. ``commands`` maps the name of each case to the command that reproduces the case."""
+def write_page(report: Report, path: str | PathLike[str], title: str) -> None:
+    """Write the HTML report."""
     verdict = state_verdict(report)
     render_report = render_admin_report if report.record_count is None else render_application_report
     text = f"""<!doctype html>
@@ -35,7 +34,7 @@ def write_page(report: Report, path: str | PathLike[str], title: str, commands: 
 <main>
   <h1 class="{verdict.tone}">{escape(verdict.text)}</h1>
   <p><code class="title">{escape(title)}</code></p>
-  {render_report(report, commands)}
+  {render_report(report)}
 </main>
 </body>
 </html>

@@ -1,15 +1,18 @@
-"""What the reports print so that a reader can run a single case again."""
+"""What the reports print so that a reader can run a single case again.
+
+A report gives only the options that select the case. The user's command line may hold secrets. In another shell, its
+``--setup`` could also reset a different database.
+"""
 
 from __future__ import annotations
 
-import shlex
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.report.shell_quoting import is_printable, quote_command
+from mockcontroller.failure_points.report.shell_quoting import quote_command
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.report.results import Report, Result
+    from mockcontroller.failure_points.report.results import Result
 
 _INTERMITTENT_REPEAT = 10
 """The ``--repeat`` value that the report suggests for reproducing an intermittent failure."""
@@ -17,38 +20,19 @@ _INTERMITTENT_REPEAT = 10
 CASE_OPTIONS = ("--faults", "--pairs", "--repeat")
 """The options that select the runs. ``--fail-fast`` is not among them, since it has no effect on a single case."""
 
-_OWN_COMMAND_ADVICE = (
+RERUN_ADVICE = (
     f"add this to the options of your own command, in place of any {', '.join(CASE_OPTIONS[:-1])} or {CASE_OPTIONS[-1]}"
 )
 
 
-class Rerun(NamedTuple):
-    """What a report prints so that its reader can run a case again."""
-
-    shell_text: str
-    advice: str = ""
-    """How to use ``shell_text`` if it has only options and is not a whole command. Otherwise the advice is empty."""
-
-    def list_lines(self) -> list[str]:
-        """Return the lines for a plain-text report. The shell text stands alone, so that it is easy to copy."""
-        return [f"to reproduce, {self.advice}:" if self.advice else "to reproduce:", f"  {self.shell_text}"]
+def list_rerun_lines(result: Result, encoding: str = "utf-8") -> list[str]:
+    """Return the lines for a plain-text report. The options stand alone, so that they are easy to copy."""
+    return [f"to reproduce, {RERUN_ADVICE}:", f"  {format_case_options(result, encoding)}"]
 
 
-def describe_rerun(report: Report, result: Result, command: str, encoding: str = "utf-8") -> Rerun:
-    """Return the text that tells the reader how to run a case again. ``command`` is the whole command for that case.
-
-    If the trial of an application has a ``--setup``, only the options that select the case are returned.
-    """
-    if command != (report.commands or {}).get(result.name):
-        # The caller of Report.print_to has written this command, which may use any syntax of a shell.
-        return Rerun(command)
-    if report.has_application_setup:
-        # A setup may reset a database whose address comes from an environment variable. Pasted into another shell, the
-        # whole command could reset a different database. So only the options that select the case are printed.
-        return Rerun(quote_command(list_case_arguments(result), encoding), advice=_OWN_COMMAND_ADVICE)
-    if is_printable(command, encoding):
-        return Rerun(command)
-    return Rerun(quote_command(shlex.split(command), encoding))
+def format_case_options(result: Result, encoding: str = "utf-8") -> str:
+    """Return the options that run only this case, as text for a shell."""
+    return quote_command(list_case_arguments(result), encoding)
 
 
 def select_case(result: Result) -> dict[str, object]:

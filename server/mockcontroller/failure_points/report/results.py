@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaupgrade.text.wording import format_count, format_list
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.cases.points import NO_FAULT, Case, Point, format_case
+from mockcontroller.failure_points.report.reruns import list_case_arguments
 
 if TYPE_CHECKING:
     from rich.console import Console
@@ -183,6 +184,8 @@ class Result(NamedTuple):
             tries=self.tries,
             wrong=self.wrong,
         )
+        if not self.right:
+            form["reproduce"] = list_case_arguments(self)
         if self.offline:
             form["offline"] = list(self.offline)
         if self.delivery is not None:
@@ -217,7 +220,8 @@ class Report(NamedTuple):
     commands: Mapping[str, str] | None = None
     """By the name of each case, the command that reproduces the case, or ``None`` if the client is a function.
 
-    A command includes any ``--setup``, which may reset a database. So run it only in the environment of the trial.
+    No report shows these commands, since only a secret with a telling name is hidden in them. A command includes any
+    ``--setup``, which may reset a database. So run it only in the environment of the trial.
     """
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""
@@ -230,12 +234,8 @@ class Report(NamedTuple):
     """The names of the cases that have no result, since the trial has ended early."""
     risks: Sequence[Risk] = ()
     """With real brokers, the observations that may be losses, and that only the user can judge."""
-    has_application_setup: bool = False
-    """With real brokers, whether the trial has a ``--setup`` command.
-
-    To reproduce a case, the reports then print only the options that select the case instead of a whole command. In
-    another shell, the setup could reset a different database.
-    """
+    is_function: bool = False
+    """Whether the client is a Python function. The report then gives no command-line options to reproduce a case."""
 
     @property
     def judged(self) -> list[str]:
@@ -304,6 +304,11 @@ class Report(NamedTuple):
             form["coverage"] = self.coverage._asdict()
         return form
 
+    def __repr__(self) -> str:
+        """Show all fields except ``commands``, since pytest prints this text when an assertion fails."""
+        fields = [f"{name}={value!r}" for name, value in self._asdict().items() if name != "commands"]
+        return f"Report({', '.join(fields)})"
+
     def __str__(self) -> str:
         """Format the report as the command prints it, without colours."""
         from rich.console import Console
@@ -312,11 +317,11 @@ class Report(NamedTuple):
         self.print_to(Console(file=text, width=WIDE, color_system=None))
         return text.getvalue()
 
-    def print_to(self, console: Console, commands: Mapping[str, str] | None = None) -> None:
-        """Print the text report. ``commands`` maps the name of each case to the command that reproduces the case."""
+    def print_to(self, console: Console) -> None:
+        """Print the text report."""
         from mockcontroller.failure_points.report.text import print_report
 
-        print_report(self, console, commands or self.commands or {})
+        print_report(self, console)
 
     def format_totals(self) -> str:
         """Return the last line of the text report."""

@@ -23,13 +23,13 @@ def quote_command(arguments: Iterable[str], encoding: str = "utf-8") -> str:
     return " ".join(_quote_argument(argument, encoding) for argument in arguments)
 
 
-def is_printable(text: str, encoding: str) -> bool:
+def _is_printable(text: str, encoding: str) -> bool:
     """Whether a stream with this encoding shows each character of the text as itself."""
     return text.isprintable() and text.encode(encoding, "replace").decode(encoding) == text
 
 
 def _quote_argument(argument: str, encoding: str) -> str:
-    if is_printable(argument, encoding):
+    if _is_printable(argument, encoding):
         return shlex.quote(argument)
     # Command substitution removes trailing newlines, so only those are printed literally.
     body = argument.rstrip("\n")
@@ -44,6 +44,6 @@ def _escape_character(character: str, encoding: str) -> str:
     """Return a character in the notation of ``printf %b``."""
     if character in _NAMED_ESCAPES:
         return _NAMED_ESCAPES[character]
-    if is_printable(character, encoding) and character not in _SHELL_CHARACTERS:
+    if _is_printable(character, encoding) and character not in _SHELL_CHARACTERS:
         return character
     return "".join(rf"\0{byte:03o}" for byte in os.fsencode(character))

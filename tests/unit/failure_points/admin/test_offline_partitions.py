@@ -45,7 +45,7 @@ def test_a_failure_at_an_offline_partition_is_not_counted(report):
 
 
 def test_the_html_report_marks_an_offline_case_as_untested(report, tmp_path):
-    write_page(report, tmp_path / "page.html", title="", commands={report.results[0].name: ""})
+    write_page(report, tmp_path / "page.html", title="")
     assert 'class="badge untested" href="#case-0">offline<' in (tmp_path / "page.html").read_text()
 
 

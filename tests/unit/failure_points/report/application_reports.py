@@ -47,6 +47,5 @@ def build_loss(**options):
 
 
 def build_report(*results, **fields):
-    commands = {result.name: f"repeat {result.name} {MARKUP}" for result in results}
     coverage = Coverage(3, 3, 3, 3, ["invoices"], other_topics=[], not_tried=["broker-crash"])
-    return Report([], results, seconds=1.0, record_count=3, commands=commands, coverage=coverage, **fields)
+    return Report([], results, seconds=1.0, record_count=3, coverage=coverage, **fields)

@@ -31,7 +31,7 @@ def show(browser, tmp_path):
 
     def open_report(*results, width=1280, **fields):
         report = build_report(*results, **fields)
-        write_page(report, tmp_path / "report.html", MARKUP, report.commands)
+        write_page(report, tmp_path / "report.html", MARKUP)
         open_at_width(browser, tmp_path / "report.html", width)
         return lambda selector: browser.find_elements(By.CSS_SELECTOR, selector)
 

@@ -1,6 +1,7 @@
 """The text report on an application."""
 
 import io
+import re
 
 import pytest
 from rich.console import Console
@@ -79,7 +80,7 @@ def test_list_does_not_claim_a_fault_that_has_not_triggered():
 def test_wrong_case_ends_with_its_loss_and_its_cause_and_one_line_on_what_was_not_tried():
     lines = str(build_report(LOST, not_run=[OK.name])).splitlines()
 
-    starts = [line.split(":")[0].strip() for line in lines[-8:] if line]
+    starts = [re.split("[:,]", line)[0].strip() for line in lines[-8:] if line]
     assert starts[:4] == ["1 lost", "lost input", "usual cause", "to reproduce"]
     assert starts.count("not tried") == 1
     assert "broker-crash" not in "".join(lines)
@@ -129,7 +130,7 @@ def test_each_fault_has_a_description(fault_class):
 def test_last_line_has_the_colour_of_the_verdict(results):
     console = Console(file=io.StringIO(), color_system="standard", no_color=False)
 
-    print_report(build_report(*results), console, {})
+    print_report(build_report(*results), console)
 
     first, *_, last = map(Text.from_ansi, console.file.getvalue().splitlines())
     assert first.spans[0].style == last.spans[0].style

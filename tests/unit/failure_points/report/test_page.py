@@ -30,12 +30,8 @@ def report_path(tmp_path_factory: pytest.TempPathFactory) -> Path:
         register=[f"{STALE_ID}=4.0"],
         faults="elect,drop=before,drop=after,error=NOT_CONTROLLER",
     )
-    title = "kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990"
-    commands = {
-        result.name: f"mock-controller every-fault --faults {result.name} … -- {title}" for result in report.results
-    }
     path = tmp_path_factory.mktemp("page") / "report.html"
-    write_page(report, path, title, commands)
+    write_page(report, path, title="kafka-cluster")
     return path
 
 
@@ -54,7 +50,7 @@ def test_markup_is_escaped_and_terminal_codes_are_removed(tmp_path):
         unregister_without_retries, register=[f"{STALE_ID}=4.0"], faults="error=NOT_CONTROLLER@UnregisterController"
     )
     result = report.results[0]._replace(output="\x1b[1;31m<b>failed\x1b[0m\a")
-    write_page(report._replace(results=[result]), tmp_path / "report.html", title="<b>", commands={result.name: "<b>"})
+    write_page(report._replace(results=[result]), tmp_path / "report.html", title="<b>")
     page = (tmp_path / "report.html").read_text("utf-8")
     assert "<pre>&lt;b&gt;failed</pre>" in page
     assert "NOT_CONTROLLER (41)" in page

@@ -54,15 +54,15 @@ def _describe_change(change: Change) -> str:
     texts = (change.actual.text, change.usual.text)
     equal_pairs = takewhile(lambda pair: pair[0] == pair[1], zip(*texts, strict=False))
     start = _find_excerpt_start("".join(character for character, _ in equal_pairs))
-    actual, usual = (("…" if start else "") + shorten(text[start:]) for text in texts)
+    actual, usual = (("…" if start else "") + shorten(text, start) for text in texts)
     return f"{actual} is {usual} without faults"
 
 
 def _find_excerpt_start(common: str) -> int:
     """Return the index at which to start quoting two long texts, so that the excerpts show their first difference.
 
-    ``common`` is the prefix that both texts share. An excerpt starts at the beginning of a field and never between its
-    name and its value, because the report recognizes and hides a password by the name of the field.
+    ``common`` is the prefix that both texts share. An excerpt starts at the beginning of a field, so that it shows the
+    name of the value that differs.
     """
     if len(common) <= _MAX_COMMON_LENGTH:
         return 0

@@ -13,6 +13,7 @@ from mockcontroller.failure_points.delivery.model.output import quote_text, shor
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import is_unaccepted
 from mockcontroller.failure_points.delivery.verdict.fates import Fate, Fates
+from mockcontroller.failure_points.process.secrets import hide_secrets
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger
@@ -88,7 +89,7 @@ def name_input(record: Input, ledger: Ledger) -> NamedInput:
     """Return an input as the JSON report lists it: its position, its key and the request that committed it."""
     entry = record.entry
     data = entry.value if record.topic == ACCEPTED_CALLS else entry.key
-    key = None if data is None else data.decode("utf-8", "backslashreplace")
+    key = None if data is None else hide_secrets(data.decode("utf-8", "backslashreplace"))
     commit = ledger.find_commit(record)
     return NamedInput(record.topic, entry.partition, entry.offset, key, None if commit is None else str(commit))
 

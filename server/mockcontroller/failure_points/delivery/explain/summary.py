@@ -103,7 +103,6 @@ class Summary:
             risks=risks,
             error=error,
             coverage=coverage,
-            has_application_setup=ledger.has_setup,
         )
 
     def _list_warnings(self, results: Sequence[Result]) -> Iterator[str]:

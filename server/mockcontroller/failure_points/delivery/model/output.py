@@ -5,10 +5,12 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Mapping, Sequence
+from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, count_texts
 from mockcontroller.failure_points.delivery.model.numbers import decode_binary_number, parse_decimal
+from mockcontroller.failure_points.process.secrets import hide_secrets
 
 if TYPE_CHECKING:
     from decimal import Decimal
@@ -165,12 +167,13 @@ class OutputDifference(NamedTuple):
 
 def format_examples(texts: Counter[str]) -> str:
     """Return the first few of these record texts, shortened and separated by commas."""
-    examples = [shorten(text) for text in texts]
-    if len(examples) > _MAX_EXAMPLES:
-        examples[_MAX_EXAMPLES:] = ["…"]
+    examples = [shorten(text) for text in islice(texts, _MAX_EXAMPLES)]
+    if len(texts) > _MAX_EXAMPLES:
+        examples.append("…")
     return ", ".join(examples)
 
 
-def shorten(text: str) -> str:
-    """Return the beginning of a record's text."""
+def shorten(text: str, start: int = 0) -> str:
+    """Return a short excerpt of a record's text from the index ``start`` on, without secrets."""
+    text = hide_secrets(text, start)
     return text if len(text) <= _MAX_EXAMPLE_LENGTH else f"{text[:_MAX_EXAMPLE_LENGTH]}…"

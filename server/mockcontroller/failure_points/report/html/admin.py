@@ -6,7 +6,7 @@ Each cell links to the details of its case, which are hidden until then.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from html import escape
 from typing import NamedTuple
 
@@ -14,7 +14,7 @@ from kafkaupgrade.text.wording import format_count
 from mockcontroller.failure_points.cases.outcomes import MEANINGS, Outcome
 from mockcontroller.failure_points.process.client_output import label_last_lines
 from mockcontroller.failure_points.report.html.run_details import render_output, render_requests
-from mockcontroller.failure_points.report.reruns import Rerun, describe_rerun
+from mockcontroller.failure_points.report.reruns import RERUN_ADVICE, format_case_options
 from mockcontroller.failure_points.report.results import OFFLINE, OFFLINE_MEANING, Report, Result, describe_result
 
 _SEVERITIES = {
@@ -35,7 +35,7 @@ class _LegendEntry(NamedTuple):
     meaning: str
 
 
-def render_admin_report(report: Report, commands: Mapping[str, str]) -> str:
+def render_admin_report(report: Report) -> str:
     """Return the HTML below the headline: the totals, the result tables, the legend and the details of each case."""
     counts = Counter(map(_get_severity, report.results))
     counts["not run"] = len(report.not_run)
@@ -47,10 +47,7 @@ def render_admin_report(report: Report, commands: Mapping[str, str]) -> str:
         "{ outline: 3px solid CanvasText; outline-offset: 1px; }\n"
         for case_index in range(len(report.results))
     )
-    cases = "".join(
-        _render_case(case_index, result, describe_rerun(report, result, commands[result.name]))
-        for case_index, result in enumerate(report.results)
-    )
+    cases = "".join(_render_case(case_index, result) for case_index, result in enumerate(report.results))
     case_count = format_count(len(report.results), "case")
     return f"""
   <style>{selection_style}</style>
@@ -119,7 +116,7 @@ def _render_link(case_index: int, result: Result) -> str:
     return f'<a id="cell-{case_index}" class="badge {severity}" href="#case-{case_index}">{result.shown}</a>'
 
 
-def _render_case(case_index: int, result: Result, rerun: Rerun) -> str:
+def _render_case(case_index: int, result: Result) -> str:
     evidence = "\n".join((*result.difference, *label_last_lines(result.output)))
     severity = _get_severity(result)
     return f"""
@@ -128,8 +125,8 @@ def _render_case(case_index: int, result: Result, rerun: Rerun) -> str:
     <p><span class="badge {severity}">{severity}</span> {escape(describe_result(result))}</p>
     <pre>{escape(evidence)}</pre>
     {render_output(result)}
-    <h3>To reproduce</h3>
-    <pre>{escape(rerun.shell_text)}</pre>
+    <p><strong>To reproduce:</strong> {RERUN_ADVICE}</p>
+    <pre class="command">{escape(format_case_options(result))}</pre>
     <h3>Requests</h3>
     {render_requests(result)}
   </section>"""

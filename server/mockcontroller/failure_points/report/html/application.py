@@ -5,7 +5,7 @@ The details of wrong cases are always visible, and the details of other cases ar
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from html import escape
 from typing import TYPE_CHECKING
 
@@ -13,20 +13,20 @@ from mockcontroller.failure_points.process.client_output import label_last_lines
 from mockcontroller.failure_points.report.headline import Tone, explain_case, label_result, qualify_verdict
 from mockcontroller.failure_points.report.html.chart import render_chart
 from mockcontroller.failure_points.report.html.run_details import render_output, render_requests
-from mockcontroller.failure_points.report.reruns import Rerun, describe_rerun
+from mockcontroller.failure_points.report.reruns import RERUN_ADVICE, format_case_options
 from mockcontroller.failure_points.report.results import Report, Result, describe_result
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.risks import Risk
 
 
-def render_application_report(report: Report, commands: Mapping[str, str]) -> str:
+def render_application_report(report: Report) -> str:
     """Return the HTML below the headline: any error, the wrong cases, the risks, all cases, warnings and coverage."""
     wrong_cases = []
     items = []
     for index, result in enumerate(report.results):
         summary = _render_summary(result, report)
-        run = _render_run(result, describe_rerun(report, result, commands[result.name]))
+        run = _render_run(result)
         if result.right:
             items.append(f"<li><details><summary>{summary}</summary>{run}</details></li>")
         else:
@@ -62,7 +62,7 @@ def _render_summary(result: Result, report: Report) -> str:
     return f'<span class="result {label.tone}">{label.text}</span> {escape(explain_case(result))} {name}'
 
 
-def _render_run(result: Result, rerun: Rerun) -> str:
+def _render_run(result: Result) -> str:
     cause = result.delivery.cause if result.delivery is not None else ""
     advice = f"<p><strong>Usual cause:</strong> {escape(cause)}</p>" if cause else ""
     return f"""
@@ -71,8 +71,8 @@ def _render_run(result: Result, rerun: Rerun) -> str:
     {render_chart(result.events)}
     {advice}
     {_render_lines(label_last_lines(result.output), "muted")}
-    <p><strong>To reproduce:</strong> {escape(rerun.advice)}</p>
-    <pre class="command">{escape(rerun.shell_text)}</pre>
+    <p><strong>To reproduce:</strong> {RERUN_ADVICE}</p>
+    <pre class="command">{escape(format_case_options(result))}</pre>
     {render_output(result)}
     <details class="more"><summary>Requests around the fault</summary>{render_requests(result)}</details>"""
 

@@ -23,10 +23,10 @@ def build_report(*case_names, error=None):
     return Report([], results, seconds=1.0, record_count=2, warnings=["a warning"], error=error, commands=commands)
 
 
-def test_text_has_the_examples_the_requests_the_cause_and_the_command():
+def test_text_has_the_examples_the_requests_the_cause_and_the_options():
     text = str(build_report("drop=before@Produce#1"))
 
-    for part in (f"1 lost: {MARKUP}", "<- drop=before", "usual cause: ", "repeat drop=before@", "a warning"):
+    for part in (f"1 lost: {MARKUP}", "<- drop=before", "usual cause: ", "--faults 'drop=before@", "a warning"):
         assert part in text
 
 
@@ -50,7 +50,7 @@ def test_output_of_a_wrong_case_has_a_label():
 def test_page_shows_records_as_text_and_only_the_outcomes_that_can_occur(tmp_path):
     report = build_report("drop=before@Produce#1")
 
-    write_page(report, tmp_path / "page.html", "relay", report.commands)
+    write_page(report, tmp_path / "page.html", "relay")
 
     page = (tmp_path / "page.html").read_text("utf-8")
     assert "<script>" not in page
@@ -105,7 +105,7 @@ def test_each_report_says_what_it_covers(tmp_path):
     coverage = Coverage(20, 19, 4, 2, ["{output_topic}"], other_topics=[MARKUP], not_tried=["move", "rebalance"])
     report = build_report()._replace(coverage=coverage._replace(omissions=["move (--faults move)"]))
 
-    write_page(report, tmp_path / "page.html", "relay", report.commands)
+    write_page(report, tmp_path / "page.html", "relay")
     write_junit(report, tmp_path / "junit.xml", "relay")
 
     lines = [

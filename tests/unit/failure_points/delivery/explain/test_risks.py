@@ -68,7 +68,7 @@ def test_invalid_code_is_rejected(value):
 def test_each_report_has_the_risks(tmp_path):
     report = build_report(FILTER, input=None, fail_on=["no-output"])
     write_junit(report, tmp_path / "junit.xml", "relay")
-    write_page(report, tmp_path / "page.html", "relay", {})
+    write_page(report, tmp_path / "page.html", "relay")
 
     assert str(report).endswith(": none wrong, 2 risks (1 of --fail-on)\n")
     risks = json.loads(json.dumps(report.as_json()))["risks"]

@@ -1,0 +1,117 @@
+"""Hides known secrets in a text, and holds the secrets of the current trial.
+
+A secret that is cut in two is no longer recognized. So any code that shortens a client's output or a record calls
+`hide_secrets` first.
+"""
+
+from __future__ import annotations
+
+import json
+import re
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
+from contextvars import ContextVar
+from typing import NamedTuple
+from urllib.parse import quote, unquote
+
+from kafkaproto.secrets import HIDDEN
+
+SECRET_WORD = (
+    r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])pass(?![a-z])|pwd|secret|token|credentials?|authorization"
+    r"|(?:api|access|secret|private|keystore)[_.-]?key)"
+)
+"""The pattern of a word that marks the name of a secret."""
+USER_AND_PASSWORD = r"""[^\s/:@="']*:(?!//|\d+[/,;?])((?:(?!://)[^\s"']){1,1000})@"""
+"""The pattern of ``user:password@``, whose group is the password. A password may itself contain ``@``."""
+
+_URL_PASSWORD = re.compile(rf"://{USER_AND_PASSWORD}")
+# The value of a parameter of a query or a form, or of a field of JSON or XML
+_REQUEST_FIELD = re.compile(
+    rf"""
+    {SECRET_WORD} [\w%\]-]{{0,20}} (?: = | > | \\*+":\ ? ) (?: \\*+" )?
+    ( (?<=") (?: \\++. | [^"\\\n] )* | [^\s&'"<]+ )
+    """,
+    re.IGNORECASE | re.VERBOSE,
+)
+_MIN_EMBEDDED_LENGTH = 8
+"""The length from which a secret is also hidden inside a longer word."""
+
+_Span = tuple[int, int]
+
+
+class Secret(NamedTuple):
+    """A value to hide."""
+
+    value: str
+    prefix: re.Pattern[str] | None = None
+    """For a common value, such as ``test``, the pattern of the text after which alone the value is hidden."""
+
+
+class Secrets:
+    """Hides these secrets and the password of any URL.
+
+    ``has_requests`` means that a text may quote HTTP requests. The secrets in these requests are not known in advance,
+    so the value of each field with a name such as ``token`` is hidden.
+    """
+
+    def __init__(self, secrets: Iterable[Secret] = (), *, has_requests: bool = False) -> None:
+        self._distinctive: set[str] = set()
+        self._common: dict[re.Pattern[str], set[str]] = {}
+        for value, prefix in set(secrets):
+            values = self._distinctive if prefix is None else self._common.setdefault(prefix, set())
+            values.update(_list_spellings(value) - {""})
+        self._patterns = [_URL_PASSWORD, _REQUEST_FIELD] if has_requests else [_URL_PASSWORD]
+
+    def hide(self, text: str, start: int = 0) -> str:
+        """Return the text from the index ``start`` on without secrets, including a secret that begins earlier."""
+        pieces: list[str] = []
+        for secret_start, secret_end in sorted(self._find(text)):
+            if secret_end > start:
+                if secret_start >= start or not pieces:
+                    pieces += [text[start:secret_start], HIDDEN]
+                start = secret_end
+        return "".join([*pieces, text[start:]])
+
+    def _find(self, text: str) -> Iterator[_Span]:
+        for pattern in self._patterns:
+            yield from (match.span(1) for match in pattern.finditer(text) if match[1])
+        for value in self._distinctive:
+            start = -1
+            while (start := text.find(value, start + 1)) >= 0:
+                span = (start, start + len(value))
+                if len(value) >= _MIN_EMBEDDED_LENGTH or _is_whole_word(text, span):
+                    yield span
+        for prefix, values in self._common.items():
+            for start in (match.end() for match in prefix.finditer(text)):
+                spans = [(start, start + len(value)) for value in values if text.startswith(value, start)]
+                yield from (span for span in spans if _is_whole_word(text, span))
+
+    @contextmanager
+    def activate(self) -> Iterator[None]:
+        """Make `hide_secrets` use these secrets within the block, also in the tasks that start there."""
+        token = _active_secrets.set(self)
+        try:
+            yield
+        finally:
+            _active_secrets.reset(token)
+
+
+_active_secrets: ContextVar[Secrets] = ContextVar("secrets", default=Secrets())  # noqa: B039 - never modified
+
+
+def hide_secrets(text: str, start: int = 0) -> str:
+    """Return a client's output or a record's text without the secrets of the current trial. See `Secrets.hide`."""
+    return _active_secrets.get().hide(text, start)
+
+
+def _list_spellings(value: str) -> set[str]:
+    """Return the value as a log may show it: as it is, escaped by Python or JSON, or encoded or decoded as in a URL."""
+    spellings = {value, json.dumps(value)[1:-1], quote(value, safe=""), unquote(value)}
+    escaped = {repr(spelling)[1:-1] for spelling in spellings}
+    # Python escapes a single quote only if the whole text also has a double quote.
+    return spellings | escaped | {repr(f'"{spelling}')[2:-1] for spelling in spellings}
+
+
+def _is_whole_word(text: str, span: _Span) -> bool:
+    start, end = span
+    return not (text[max(start - 1, 0) : start].isalnum() or text[end : end + 1].isalnum())
