@@ -23,6 +23,7 @@ from kafkaproto.tools.inspect.capture_text import OutdatedClients, exchange_line
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.output_errors import find_first_error
 from kafkaproto.tools.output_format import add_format
 from kafkaproto.tools.runner import SUCCESS, apply_connection_options, json_text, print_error
 
@@ -60,7 +61,11 @@ def _run_tap(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     node_address = _parse_address("--to", arguments.to, remote=True)
     with _open_capture_file(arguments.save) as file:
         writer = None if file is None else CaptureWriter(file)
-        trio.run(partial(_proxy_until_signal, arguments, schemas, listen_address, node_address, writer=writer))
+        try:
+            trio.run(partial(_proxy_until_signal, arguments, schemas, listen_address, node_address, writer=writer))
+        except ExceptionGroup as errors:
+            # A failure of the output reaches every connection, so the group has copies of one error.
+            raise find_first_error(errors) from None
     return SUCCESS
 
 
@@ -103,7 +108,6 @@ async def _proxy_until_signal(
         raise InputError(str(error)) from None
 
     printer = _TrafficPrinter(arguments, schemas)
-    listen_error = None
     with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
         async with trio.open_nursery() as nursery:
             tap = Tap(
@@ -117,15 +121,11 @@ async def _proxy_until_signal(
             try:
                 bound_address = await tap.listen(listen_address, node_address)
             except OSError as error:
-                # It is raised below, since the nursery would wrap it in an exception group.
-                listen_error = error
-            else:
-                printer.print_ready(bound_address)
-                await anext(aiter(signals))
+                raise InputError(f"--listen {listen_address}: {error.strerror or error}") from None
+            printer.print_ready(bound_address)
+            await anext(aiter(signals))
             nursery.cancel_scope.cancel()
 
-    if listen_error is not None:
-        raise InputError(f"--listen {listen_address}: {listen_error.strerror or listen_error}")
     printer.print_summary()
 
 

@@ -6,7 +6,7 @@ Traffic that it cannot read, such as TLS, is forwarded unchanged.
 A connection is no longer read after TLS, an invalid PROXY protocol header, an invalid length, or more than 100
 unrecognized requests in a row. A valid PROXY protocol header is forwarded, and the client that it names is reported.
 
-An error while a connection is served ends only that connection, with one note. The exception is an ``OSError`` of the
+A reset or an error ends only its own connection, and an error gets one note. The exception is an ``OSError`` of the
 tap's own output, such as a closed pipe or a full disk. It ends the tap, which could no longer report the traffic.
 """
 
@@ -154,8 +154,7 @@ async def _open_stream(node: Address) -> trio.SocketStream:
 
 
 def _describe_error(error: Exception) -> str:
-    is_network_error = isinstance(error, OSError | trio.BrokenResourceError)
-    return str(error) if is_network_error else f"{type(error).__name__}: {error}"
+    return str(error) if isinstance(error, OSError) else f"{type(error).__name__}: {error}"
 
 
 def _convert_socket_address(socket_address: tuple[str, int]) -> Address:
@@ -196,13 +195,16 @@ class _Relay:
                 self._recorder = tap.save.connection(connection.client, connection.server, time.time())
 
     async def run(self) -> None:
-        """Forward both directions until the server closes the connection. Raises the errors of both directions."""
+        """Forward both directions until the server closes the connection, or either side resets it."""
         try:
             async with trio.open_nursery() as nursery:
                 nursery.start_soon(self._pump_requests)
                 await self._pump_responses()
                 nursery.cancel_scope.cancel()
-        except Exception:
+        except* trio.BrokenResourceError:
+            # This is how a healthy consumer ends, since it closes while its last Fetch awaits a response.
+            pass
+        except* Exception:
             # The note about the error also explains an incomplete request.
             self._is_parsing = False
             raise

@@ -25,6 +25,7 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.inspect import proxy
 from kafkaproto.tools.inspect.proxy import Tap
 from kafkaproto.tools.output_errors import find_first_error
+from kafkaproto.tools.runner import NOBODY_READS
 from tests.unit.tools.inspect.taps import (
     BUNDLED,
     EMPTY_METADATA_RESPONSE,
@@ -104,8 +105,9 @@ async def test_client_that_resets_before_it_is_accepted_gets_one_note(shared: Sh
 @pytest.mark.parametrize(
     "sent", [b"", METADATA_REQUEST[:6], METADATA_REQUEST], ids=["idle", "within a request", "before a response"]
 )
-async def test_client_that_resets_later_gets_one_note(shared: SharedTap, sent: bytes) -> None:
+async def test_client_that_resets_later_ends_only_its_connection(shared: SharedTap, sent: bytes) -> None:
     has_arrived = trio.Event()
+    is_closed = trio.Event()
 
     async def respond_once(stream: trio.SocketStream) -> None:
         async with stream:
@@ -114,7 +116,8 @@ async def test_client_that_resets_later_gets_one_note(shared: SharedTap, sent: b
             if sent:
                 await stream.receive_some()
             has_arrived.set()
-            await trio.sleep_forever()
+            assert await stream.receive_some() == b""
+            is_closed.set()
 
     client = await shared.connect(respond_once)
     await request_metadata(client)
@@ -122,12 +125,14 @@ async def test_client_that_resets_later_gets_one_note(shared: SharedTap, sent: b
     await has_arrived.wait()
     reset(client.socket)
 
-    assert (await shared.notes.receive()).startswith("connection 2: closed after an error: socket connection broken")
+    await is_closed.wait()
+    if sent == METADATA_REQUEST[:6]:
+        assert "6 bytes" in await shared.notes.receive()
     await shared.assert_bystander_is_served_without_a_note()
 
 
 @pytest.mark.parametrize("sent", [b"", EMPTY_METADATA_RESPONSE[:6]], ids=["before a response", "within a response"])
-async def test_node_that_resets_ends_its_client_with_one_note(shared: SharedTap, sent: bytes) -> None:
+async def test_node_that_resets_ends_only_its_client(shared: SharedTap, sent: bytes) -> None:
     async def reset_after_request(stream: trio.SocketStream) -> None:
         await receive_frame(stream)
         await stream.send_all(sent)
@@ -137,7 +142,6 @@ async def test_node_that_resets_ends_its_client_with_one_note(shared: SharedTap,
         await client.send_all(METADATA_REQUEST)
         assert await client.receive_some() == b""
 
-    assert (await shared.notes.receive()).startswith("connection 2: closed after an error: socket connection broken")
     await shared.assert_bystander_is_served_without_a_note()
 
 
@@ -257,7 +261,8 @@ async def test_command_outlives_a_reset_but_not_its_stdout(nursery: trio.Nursery
 
                     tap.stdout.close()
                     client.sendall(METADATA_REQUEST)
-                    assert tap.wait(timeout=60) != 0
+                    assert tap.wait(timeout=60) == NOBODY_READS
+                    assert "Traceback" not in tap.stderr.read()
             finally:
                 tap.kill()
 
