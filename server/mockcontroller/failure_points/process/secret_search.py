@@ -39,8 +39,9 @@ _ADDRESS = rf"(?:\w+://)?{_HOST}:\d{{1,5}}(?:,{_HOST}:\d{{1,5}})*"
 _FILE_OR_HOST_NAME = r"[\w./-]+\.[a-z]{1,10}"
 _PLAIN = re.compile(f"{_PLAIN_WORD}|{_NUMBER}|{_ADDRESS}|{_FILE_OR_HOST_NAME}")
 _URL = re.compile(r"[\w:+.-]+://\S+")
-# `--name=value`, `user:password`, `Header: value` or `-pPASSWORD`
-_LABELLED = re.compile(r"(?P<name>[\w.-]+)=(?P<value>.*)|(?:[\w.-]+:(?!//) ?|-p)(?P<rest>.+)", re.DOTALL)
+_VARIABLE_NAME = re.compile(r"[A-Z][A-Z\d_]*")
+# `user:password`, `Header: value` or `-pPASSWORD`
+_LABELLED = re.compile(r"(?:[\w.-]+:(?![\w:]*//) ?|-p)(.+)", re.DOTALL)
 _TOKEN = re.compile(r"[\w.+/~-]+")
 
 # What precedes the value in `password=x`, `"password": "x"`, `--password x` and `['--password', 'x']`
@@ -83,10 +84,22 @@ def find_named_secrets(arguments: Iterable[str]) -> Iterator[Secret]:
 def find_opaque_values(arguments: Iterable[str], environment: Mapping[str, str]) -> Iterator[Secret]:
     """Yield the opaque values in these arguments, and in the variables whose names suggest a secret."""
     for argument in arguments:
-        yield from _find_opaque_parts(argument)
+        yield from _find_in_argument(argument)
     for name, value in environment.items():
         if _SUSPECT_NAME.search(name):
-            yield from _find_opaque_parts(value)
+            yield from _find_in_argument(value)
+
+
+def _find_in_argument(argument: str) -> Iterator[Secret]:
+    """Yield the opaque parts of an argument, without the ``name=`` of an option or a variable."""
+    name, _, value = argument.partition("=")
+    if value.strip("=") and (_VARIABLE_NAME.fullmatch(name) or _PLAIN.fullmatch(name)):
+        argument = value
+    labelled = _LABELLED.fullmatch(argument)
+    if labelled and not re.fullmatch(_ADDRESS, argument) and not _is_path(argument):
+        yield Secret(argument, _AFTER_NAME if len(argument) < _MIN_DISTINCTIVE_LENGTH else None)
+        argument = labelled[1]
+    yield from _find_opaque_parts(argument)
 
 
 def _find_opaque_parts(value: str) -> Iterator[Secret]:
@@ -94,18 +107,13 @@ def _find_opaque_parts(value: str) -> Iterator[Secret]:
 
     A plain value is hidden only where the client's output calls it a secret, as in ``password=VALUE``.
     """
-    labelled = _LABELLED.fullmatch(value)
-    if _is_path(value) or (_PLAIN.fullmatch(value) and not labelled):
+    if _is_path(value) or _PLAIN.fullmatch(value):
         yield Secret(value, _AFTER_NAME)
-    elif labelled and (name := labelled["name"]) and (name.isupper() or _PLAIN.fullmatch(name)):
-        yield from _find_opaque_parts(labelled["value"])
-    elif not re.fullmatch(_ADDRESS, value):
-        if not _URL.fullmatch(value):
-            yield Secret(value, _AFTER_NAME if len(value) < _MIN_DISTINCTIVE_LENGTH else None)
-        if labelled and labelled["rest"]:
-            yield from _find_opaque_parts(labelled["rest"])
-        for token in _TOKEN.findall(value):
-            yield from _find_opaque_segments(token)
+        return
+    if not _URL.fullmatch(value):
+        yield Secret(value, _AFTER_NAME if len(value) < _MIN_DISTINCTIVE_LENGTH else None)
+    for token in _TOKEN.findall(value):
+        yield from _find_opaque_segments(token)
 
 
 def _find_opaque_segments(token: str) -> Iterator[Secret]:
