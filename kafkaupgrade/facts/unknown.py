@@ -27,7 +27,7 @@ class Unknown:
         raise TypeError(f"an unknown fact is neither true nor false: {self.reason}")
 
 
-REPLACED_IN_COPY = Unknown("the copy of the cluster has a placeholder instead; ask the cluster itself")
+REPLACED_IN_COPY = Unknown("the copy of the cluster has a placeholder; run the plan against the source cluster")
 
 
 class UnknownFactError(Exception):

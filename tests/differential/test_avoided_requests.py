@@ -1,4 +1,4 @@
-"""Checks that each request that the comparisons avoid still has its declared effect on real Kafka, but not on the mock.
+"""Checks that each avoided request that declares an effect still has that effect on real Kafka, but not on the mock.
 
 The examples of a table share one real node, because it is slow to start.
 """

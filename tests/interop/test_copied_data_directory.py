@@ -19,6 +19,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.snapshot import SnapshotReader, snapshots
 from mockcontroller import MockController, running
 from mockcontroller.real_kafka.tools import KafkaTools
+from mockcontroller.storage.copied_secrets import replace_secrets
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.kraft.log_reading.samples import fingerprint_files
@@ -172,7 +173,7 @@ def populated_controller(make_unstarted_controller, kafka_tools, tmp_path):
 
 
 def test_copied_directory_preserves_every_kind_of_record(populated_controller, kafka_tools, tmp_path):
-    """A broker, a topic, configs, an ACL, a quota and a credential survive a round trip through the mock."""
+    """A broker, a topic, configs, an ACL, a quota and a SCRAM user survive a round trip through the mock."""
     source = populated_controller.data_folder
     copy = tmp_path / "copy"
     image = load_image(source)
@@ -185,8 +186,9 @@ def test_copied_directory_preserves_every_kind_of_record(populated_controller, k
 
     start_from_copy(populated_controller, copy)
     snapshot_records = stop_after_next_snapshot(populated_controller)
-    # Node addresses are not copied.
+    # Node addresses and secrets are not copied.
     image.leave_addresses_out()
+    replace_secrets(image, keeps_scram_keys=False)
     expected = [record for record in image.records() if not isinstance(record, RegisterControllerRecord)]
     for record in expected:
         assert record in snapshot_records, record

@@ -26,8 +26,11 @@ if TYPE_CHECKING:
 
 R = TypeVar("R", bound=Struct)
 
-HIDDEN_KEY = HIDDEN.encode()
-"""The salt and the keys of a SCRAM credential in the copy of a cluster. No password matches them."""
+HIDDEN_KEY = HIDDEN.encode() * 4
+"""The salt and the keys of a SCRAM credential in the copy of a cluster. No password matches them.
+
+The value is long enough for a salt, so that a client is rejected as for a wrong password.
+"""
 
 
 def drop_unknown_tags(record: R) -> R:

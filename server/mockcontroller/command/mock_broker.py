@@ -57,7 +57,7 @@ examples:
   mock-broker --bootstrap-controller 127.0.0.1:9093 --id 1
       a broker of {RELEASES[-1]} that any client of the mock sees
   mock-broker -C 127.0.0.1:9093 --config server.properties
-      id, listener names, rack, directories and static configs of a real broker's file, but no addresses
+      id, listener names, rack, directories and static configs of a real broker's file
   mock-broker -C 127.0.0.1:9093 --config server.properties --override log.segment.bytes=1000
       the same with one config changed, to see what is checked
   mock-broker -C 127.0.0.1:9093 --id 2 --max-version 4
@@ -132,8 +132,8 @@ def _add_registration_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         help="listener to register, named PLAINTEXT by default; may be repeated; default: "
-        "the listeners of --config, each at 127.0.0.1:1 so that no client reaches the file's broker, "
-        "else PLAINTEXT://127.0.0.1:9092",
+        "PLAINTEXT://127.0.0.1:9092; with --config, the file's listeners are registered at 127.0.0.1:1, "
+        "so that no client reaches a production broker",
     )
     parser.add_argument(
         "--cluster-id",

@@ -49,7 +49,7 @@ class Security(NamedTuple):
     """The client settings for connections to remote controllers."""
 
     def authenticates(self, listeners: Iterable[ListenerConfig]) -> bool:
-        """Return whether each of these listeners serves only clients that have proved who they are."""
+        """Return whether each of these listeners serves only authenticated clients."""
         return all(listener.name in self.access and self.access[listener.name].authenticates for listener in listeners)
 
 

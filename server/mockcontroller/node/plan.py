@@ -141,7 +141,7 @@ class Plan(NamedTuple):
         # A store locks its directory, so any later failure must close the store.
         store = None
         if STORED & options.keys():
-            nodes, store = _load_nodes(options, listeners[0].name, is_private=security.authenticates(listeners))
+            nodes, store = _load_nodes(options, listeners[0].name, keeps_scram_keys=security.authenticates(listeners))
         else:
             nodes = _build_nodes(options, listeners[0].name)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
@@ -311,15 +311,17 @@ def _build_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[NodeCo
 
 
 def _load_nodes(
-    options: Mapping[str, Any], listener_name: str, *, is_private: bool
+    options: Mapping[str, Any], listener_name: str, *, keeps_scram_keys: bool
 ) -> tuple[tuple[NodeConfig, ...], Store]:
     """Load a stored or copied log, and return the nodes that continue it, and its store.
 
-    ``is_private`` means that only authenticated clients can read that log.
+    ``keeps_scram_keys`` is as in `StorageOptions`.
     """
     if "nodes" not in options:
         store = _open_store(
-            options, {**_select_node_options(options), "listener_name": listener_name}, is_private=is_private
+            options,
+            {**_select_node_options(options), "listener_name": listener_name},
+            keeps_scram_keys=keeps_scram_keys,
         )
         return (store.config,), store
     if "data_dir" in options:
@@ -327,7 +329,7 @@ def _load_nodes(
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
     log_options = {name: options.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
-    store = _open_store(options, log_options, is_private=is_private)
+    store = _open_store(options, log_options, keeps_scram_keys=keeps_scram_keys)
     log_settings = store.settled
     assert log_settings is not None, "a copied log is never empty"
 
@@ -336,7 +338,7 @@ def _load_nodes(
     return tuple(map(log_settings.apply_log_settings, nodes)), store
 
 
-def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, is_private: bool) -> Store:
+def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, keeps_scram_keys: bool) -> Store:
     """Open the store. On a terminal, a line shows the progress of a long load."""
     from kafkaproto.kraft.log_reading.progress import ProgressLine
     from mockcontroller.storage.startup import open_store
@@ -344,7 +346,7 @@ def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, 
     source = options.get("from_controller") or options.get("from_") or options["data_dir"]
     progress = ProgressLine(f"loading {source}")
     try:
-        storage_options = _build_storage_options(options, keeps_scram_keys=is_private)
+        storage_options = _build_storage_options(options, keeps_scram_keys=keeps_scram_keys)
         return open_store(node_options, storage_options, seed=options.get("seed"), report=progress)
     finally:
         progress.end()

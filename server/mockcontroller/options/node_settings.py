@@ -132,7 +132,7 @@ class NodeSettings:
     def _may_advertise(self, address: Address, listen: Address) -> bool:
         """Return whether an advertised address is explicit, or else certain to lead to this listener.
 
-        Any other address in a file may be that of a production node, which the mock's clients would then change.
+        Any other address in a file may be that of a production node, to which clients would then send requests.
         """
         if ADVERTISED in read(config=None, override=self._options.get("override", ())):
             return True
@@ -321,7 +321,7 @@ class NodeSettings:
         if any(name in bound and not self._may_advertise(address, bound[name]) for name, address in advertised.items()):
             _log.warning(
                 "ignoring %s of --config, which could lead clients to another cluster; "
-                "to advertise another address than the mock's own, use --advertise or --broker-advertise",
+                "to advertise an address other than the mock's own, use --advertise or --broker-advertise",
                 ADVERTISED,
             )
 

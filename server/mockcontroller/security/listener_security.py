@@ -122,7 +122,7 @@ class ListenerSecurity:
 
     @property
     def authenticates(self) -> bool:
-        """Whether each client must prove who it is. Anyone can make an unsecured OAUTHBEARER token."""
+        """Whether each client must authenticate. Anyone can make an unsecured OAUTHBEARER token."""
         if self.tls is not None and self.settings.get(CLIENT_AUTH, "").lower() == "required":
             return True
         is_unsecured = self._merge_mechanism_settings(OAUTHBEARER).get(HANDLER) == UNSECURED

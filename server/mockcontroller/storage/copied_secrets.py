@@ -6,6 +6,7 @@ Each name stays, so that a plan from the copy knows which configs, users and tok
 from __future__ import annotations
 
 import copy
+import logging
 from functools import cache
 from typing import TYPE_CHECKING, cast
 
@@ -21,9 +22,11 @@ if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.messages import DelegationTokenRecord, UserScramCredentialRecord
 
+logger = logging.getLogger("mockcontroller.storage")
+
 
 def replace_secrets(image: Image, *, keeps_scram_keys: bool) -> None:
-    """Replace the values of secret configs, the ids of delegation tokens, and usually the SCRAM keys."""
+    """Replace the values of secret configs, the ids of delegation tokens, and the SCRAM keys unless they are kept."""
     is_public = cache(_is_public)
     image.configs.edit_values(lambda resource_type, name, value: value if is_public(resource_type, name) else HIDDEN)
     # A broker registers a secret config without a value.
@@ -54,6 +57,11 @@ def _replace_tokens(image: Image) -> None:
 
 def _replace_scram_keys(image: Image) -> None:
     originals = cast("list[UserScramCredentialRecord]", list(image.credentials.values()))
+    if originals:
+        logger.warning(
+            "the copy's SCRAM users cannot authenticate: their keys are replaced, "
+            "since not every listener requires SASL or a client certificate"
+        )
     for credential in map(copy.copy, originals):
         credential.salt = credential.stored_key = credential.server_key = HIDDEN_KEY
         image.credentials.keep(credential)

@@ -101,9 +101,9 @@ SCRAM = "sasl.enabled.mechanisms=SCRAM-SHA-256"
     ],
     ids=["SASL", "client certificates", "TLS alone", "one open listener", "unsecured tokens"],
 )
-def test_scram_keys_are_kept_only_if_every_listener_authenticates(source, tmp_path, options, keeps_keys):
+def test_scram_keys_are_kept_only_if_every_listener_authenticates(source, tmp_path, options, keeps_keys, caplog):
     with running(from_=source, data_dir=tmp_path / "copy", **options):
-        pass
+        assert ("SCRAM users cannot authenticate" in caplog.text) is not keeps_keys
     image = load(MetadataDirectory.find(tmp_path / "copy")).image
     (credential,) = image.credentials.values()
     assert (credential.stored_key == KEYS.stored_key, image.configs[OWNER][PASSWORD]) == (keeps_keys, HIDDEN)
