@@ -24,6 +24,11 @@ from kafkaproto.schema.config_facts import PARTS, config_facts, listener_suffix
 
 HIDDEN: Final = "[hidden]"
 """The text that is shown in place of a secret. Kafka shows the same text in place of passwords."""
+HIDDEN_KEY: Final = HIDDEN.encode() * 4
+"""The salt and the keys of a SCRAM credential in the copy of a cluster. No password matches them.
+
+The value is long enough for a salt, so that a client is rejected as for a wrong password.
+"""
 
 
 def is_open(name: object, resource_type: object = None) -> bool:

@@ -6,8 +6,9 @@ import hmac
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, cast
 
-from kafkaproto.kraft.metadata.keyed_records import HIDDEN_KEY, ScramCredentials
+from kafkaproto.kraft.metadata.keyed_records import ScramCredentials
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys, salt_password
+from kafkaproto.secrets import HIDDEN_KEY
 from kafkaupgrade.facts.unknown import REPLACED_IN_COPY, Unknown
 
 if TYPE_CHECKING:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.secrets import HIDDEN
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.quota_order import EntityKey, QuotaOrder
@@ -25,12 +24,6 @@ if TYPE_CHECKING:
     )
 
 R = TypeVar("R", bound=Struct)
-
-HIDDEN_KEY = HIDDEN.encode() * 4
-"""The salt and the keys of a SCRAM credential in the copy of a cluster. No password matches them.
-
-The value is long enough for a salt, so that a client is rejected as for a wrong password.
-"""
 
 
 def drop_unknown_tags(record: R) -> R:

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, cast
 
 from kafkaproto.config.builtin import definitions
 from kafkaproto.constants import ConfigResourceType
-from kafkaproto.kraft.metadata.keyed_records import HIDDEN_KEY, DelegationTokens
+from kafkaproto.kraft.metadata.keyed_records import DelegationTokens
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 from kafkaproto.schema.config_facts import PARTS
-from kafkaproto.secrets import HIDDEN, is_open
+from kafkaproto.secrets import HIDDEN, HIDDEN_KEY, is_open
 from mockcontroller.decisions.configs.throttle_rates import THROTTLE_RATES
 
 if TYPE_CHECKING:

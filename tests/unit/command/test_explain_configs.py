@@ -168,7 +168,7 @@ def test_config_obstacles_are_listed_after_node_obstacles(
 
 
 def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
-    directory: Path, constraint_options: tuple[str, str], capsys: Capture
+    directory: Path, constraint_options: tuple[str, str], capsys: Capture, caplog: pytest.LogCaptureFixture
 ) -> None:
     assert explain(directory, *constraint_options, "--format", "json", version="4.4-IV0") == BLOCKED
     report = json.loads(capsys.readouterr().out)
@@ -179,8 +179,9 @@ def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
     assert len(reasons) == VIOLATION_COUNT
     for reason, remedy in reasons:
         remedy_without_address = re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy)
-        assert reason in text
-        assert remedy_without_address in text
+        # The copy has replaced the password, so the rule for it is not checked.
+        assert (reason in text) is (remedy_without_address in text) is (PASSWORD_CONFIG not in reason)
+    assert f"lacks the dynamic values of {PASSWORD_CONFIG}" in caplog.text
 
 
 @pytest.mark.parametrize(

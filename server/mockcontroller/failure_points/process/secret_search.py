@@ -30,7 +30,7 @@ _ASSIGNMENT = re.compile(rf"(?:{_PROPERTY_PREFIX}|{_FLAG_PREFIX}){_VALUE}", re.I
 _PASSWORD_BEFORE_HOST = re.compile(rf"""(?:://|^|[\s="']){USER_AND_PASSWORD}""")
 
 _MAX_WORD_LENGTH = 14
-_WORD = rf"(?:[a-z]{{1,{_MAX_WORD_LENGTH}}}+|(?=[A-Z]))(?:[A-Z][a-z]{{2,{_MAX_WORD_LENGTH}}}+)*+"
+_WORD = rf"(?:[a-z]{{1,{_MAX_WORD_LENGTH}}}+|(?=[A-Z]))(?>[A-Z][a-z]{{2,{_MAX_WORD_LENGTH}}})*+"
 _CAPITALS = rf"[A-Z]{{1,{_MAX_WORD_LENGTH}}}+"
 _PLAIN_WORD = rf"-{{0,2}}(?:{_WORD}(?:[-_.]{_WORD})*|{_CAPITALS}(?:[-_.]{_CAPITALS})*)(?:[-_.]v?\d{{1,3}})?"
 _NUMBER = r"[-+]?\d[\d.,:]{0,14}[a-zA-Z]{0,3}"
