@@ -54,7 +54,7 @@ class _Display(Monitor):
     def show_wrong_run(self, result: Result) -> None:
         if self._is_application:
             findings = [describe_outcome(result), *result.difference[:1]]
-            self._print(f"wrong run of {result.name}: {'; '.join(findings)}", "red")
+            self._print(f"wrong run of {result.name}: {self._redactor.text('; '.join(findings))}", "red")
 
     def show_case(self, result: Result, progress: Progress) -> None:
         if self._is_application:
@@ -73,4 +73,4 @@ class _Display(Monitor):
         self._bar.update(self._task, completed=progress.done, total=progress.total, description=text)
 
     def _print(self, line: str, style: str = "") -> None:
-        self._bar.console.print(Text(visible(self._redactor.text(line)), style), soft_wrap=True)
+        self._bar.console.print(Text(visible(line), style), soft_wrap=True)

@@ -152,7 +152,7 @@ async def aevery_fault(
     try:
         return await _run_with_keywords(function, options)
     except (*TRIAL_ERRORS, OptionError) as error:
-        # These errors explain themselves, whereas pytest would show the arguments of the frame that has raised them.
+        # The traceback is dropped, because pytest would print the arguments of its frames.
         raise error.with_traceback(None) from None
 
 

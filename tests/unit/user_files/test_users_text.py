@@ -53,4 +53,4 @@ def test_every_report_format_hides_passwords_and_xml_escapes_markup(tmp_path, mo
     ],
 )
 def test_passwords_are_found_in_options_and_in_the_command(options, command):
-    assert Redactor(options, command).text("bob=builder, builders") == "bob=[hidden], builders"
+    assert Redactor(options, command).text("password=builder, builders") == "password=[hidden], builders"

@@ -16,6 +16,7 @@ from typing import IO
 import trio
 
 from kafkaproto.kraft.controller_rules.options import OptionError
+from mockcontroller.failure_points.process.client_output import strip_control_codes
 from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.failure_points.process.secrets import hide_secrets
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
@@ -144,6 +145,8 @@ def _explain_failed_start(program: str, error: OSError) -> str:
             return f"{problem}; make it executable with chmod +x, or put its interpreter before it"
         return f"{problem}; a script must begin with #! and an installed interpreter, and must not have CRLF line ends"
     if " " in program or "=" in program:
+        # The rest is a command line or the value of a variable, so it may hold secrets.
+        problem = f"cannot run {re.sub(r'(?s)(?<=[ =]).*', '…', program, count=1)}: {error.strerror}"
         return f"{problem}; no shell runs the command, so give each word as an argument, and set variables with env"
     return problem
 
@@ -155,11 +158,11 @@ def _read_tail(output: IO[bytes]) -> str:
 
 
 def decode_tail(output: bytes) -> str:
-    """Return the last `OUTPUT_BYTES` bytes of an output as text, without secrets.
+    """Return the last `OUTPUT_BYTES` bytes of an output as text, without secrets and colours.
 
     The earlier bytes serve to recognize a secret that the cut splits. If the cut splits a line, the rest of that line
     is dropped too, or in a very long line the rest of the word.
     """
-    cut = len(output[:-OUTPUT_BYTES].decode("utf-8", "replace"))
-    tail = hide_secrets(output.decode("utf-8", "replace"), start=cut)
+    earlier, text = (strip_control_codes(data.decode("utf-8", "replace")) for data in (output[:-OUTPUT_BYTES], output))
+    tail = hide_secrets(text, start=len(earlier))
     return _CUT_TEXT.sub("…", tail, count=1) if len(output) > OUTPUT_BYTES else tail

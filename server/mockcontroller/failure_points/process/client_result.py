@@ -10,7 +10,8 @@ from mockcontroller.failure_points.process.client_output import find_error_line,
 class ClientResult(NamedTuple):
     """The result of one run. ``exit`` is 0 for success, and ``None`` after a timeout.
 
-    ``value`` is what ``--compare-output`` compares: a command's standard output, or a function's return value.
+    ``output`` is the end of what the client has printed, without secrets. ``value`` keeps its secrets, since it is what
+    ``--compare-output`` compares: a command's standard output, or a function's return value.
     """
 
     exit: int | None

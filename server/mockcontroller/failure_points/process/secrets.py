@@ -11,14 +11,15 @@ import re
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
+from enum import Enum, auto
 from typing import NamedTuple
 from urllib.parse import quote, unquote
 
 from kafkaproto.secrets import HIDDEN
 
 SECRET_WORD = (
-    r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])pass(?![a-z])|pwd|secret|token|credentials?|authorization"
-    r"|(?:api|access|secret|private|keystore)[_.-]?key)"
+    r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])(?:pass|pw)(?![a-z])|pwd|secret|token"
+    r"|(?:api|access|account|secret|private|keystore)[_.-]?key)"
 )
 """The pattern of a word that marks the name of a secret."""
 USER_AND_PASSWORD = r"""[^\s/:@="']*:(?!//|\d+[/,;?])((?:(?!://)[^\s"']){1,1000})@"""
@@ -33,18 +34,29 @@ _REQUEST_FIELD = re.compile(
     """,
     re.IGNORECASE | re.VERBOSE,
 )
-_MIN_EMBEDDED_LENGTH = 8
-"""The length from which a secret is also hidden inside a longer word."""
+# What precedes the value in `password=x`, `"password": "x"`, `--signing-key x`, `['--token', 'x']` or a JAAS config
+_NAME_BEFORE_VALUE = re.compile(
+    rf"""(?:{SECRET_WORD}|[a-z][_.-]key)[\\"']*(?: *[=:,] *| )[\\"']*|\buser_\w+=\\*\"""", re.IGNORECASE
+)
+_WORD_CHARACTER = re.compile(r"[\w-]")
 
 _Span = tuple[int, int]
+
+
+class Scope(Enum):
+    """Where a value is hidden. The more likely the value is to occur by chance, the narrower its scope is."""
+
+    ANYWHERE = auto()
+    WHOLE_WORD = auto()
+    AFTER_NAME = auto()
+    """Only as a whole word after the name of a secret, as in ``password=test``."""
 
 
 class Secret(NamedTuple):
     """A value to hide."""
 
     value: str
-    prefix: re.Pattern[str] | None = None
-    """For a common value, such as ``test``, the pattern of the text after which alone the value is hidden."""
+    scope: Scope
 
 
 class Secrets:
@@ -55,11 +67,9 @@ class Secrets:
     """
 
     def __init__(self, secrets: Iterable[Secret] = (), *, has_requests: bool = False) -> None:
-        self._distinctive: set[str] = set()
-        self._common: dict[re.Pattern[str], set[str]] = {}
-        for value, prefix in set(secrets):
-            values = self._distinctive if prefix is None else self._common.setdefault(prefix, set())
-            values.update(_list_spellings(value) - {""})
+        self._values: dict[Scope, set[str]] = {scope: set() for scope in Scope}
+        for value, scope in set(secrets):
+            self._values[scope].update(_list_spellings(value) - {""})
         self._patterns = [_URL_PASSWORD, _REQUEST_FIELD] if has_requests else [_URL_PASSWORD]
 
     def hide(self, text: str, start: int = 0) -> str:
@@ -75,16 +85,14 @@ class Secrets:
     def _find(self, text: str) -> Iterator[_Span]:
         for pattern in self._patterns:
             yield from (match.span(1) for match in pattern.finditer(text) if match[1])
-        for value in self._distinctive:
-            start = -1
-            while (start := text.find(value, start + 1)) >= 0:
-                span = (start, start + len(value))
-                if len(value) >= _MIN_EMBEDDED_LENGTH or _is_whole_word(text, span):
-                    yield span
-        for prefix, values in self._common.items():
-            for start in (match.end() for match in prefix.finditer(text)):
-                spans = [(start, start + len(value)) for value in values if text.startswith(value, start)]
-                yield from (span for span in spans if _is_whole_word(text, span))
+        for value in self._values[Scope.ANYWHERE]:
+            yield from _find_all(text, value)
+        for value in self._values[Scope.WHOLE_WORD]:
+            yield from (span for span in _find_all(text, value) if _is_whole_word(text, span))
+        for start in (match.end() for match in _NAME_BEFORE_VALUE.finditer(text)):
+            values = [value for value in self._values[Scope.AFTER_NAME] if text.startswith(value, start)]
+            spans = [(start, start + len(value)) for value in values]
+            yield from (span for span in spans if _is_whole_word(text, span))
 
     @contextmanager
     def activate(self) -> Iterator[None]:
@@ -100,18 +108,27 @@ _active_secrets: ContextVar[Secrets] = ContextVar("secrets", default=Secrets()) 
 
 
 def hide_secrets(text: str, start: int = 0) -> str:
-    """Return a client's output or a record's text without the secrets of the current trial. See `Secrets.hide`."""
+    """Return a client's output or a record's text without the secrets of the current trial, as `Secrets.hide` does.
+
+    Outside a trial, only the passwords of URLs are hidden.
+    """
     return _active_secrets.get().hide(text, start)
 
 
 def _list_spellings(value: str) -> set[str]:
     """Return the value as a log may show it: as it is, escaped by Python or JSON, or encoded or decoded as in a URL."""
-    spellings = {value, json.dumps(value)[1:-1], quote(value, safe=""), unquote(value)}
+    spellings = {value, json.dumps(value)[1:-1], quote(value, safe="", errors="replace"), unquote(value)}
     escaped = {repr(spelling)[1:-1] for spelling in spellings}
     # Python escapes a single quote only if the whole text also has a double quote.
     return spellings | escaped | {repr(f'"{spelling}')[2:-1] for spelling in spellings}
 
 
+def _find_all(text: str, value: str) -> Iterator[_Span]:
+    start = -1
+    while (start := text.find(value, start + 1)) >= 0:
+        yield start, start + len(value)
+
+
 def _is_whole_word(text: str, span: _Span) -> bool:
     start, end = span
-    return not (text[max(start - 1, 0) : start].isalnum() or text[end : end + 1].isalnum())
+    return not _WORD_CHARACTER.search(text[max(start - 1, 0) : start] + text[end : end + 1])

@@ -20,7 +20,7 @@ class Progress(NamedTuple):
 class Monitor:
     """Receives notifications while a trial runs. This base class shows nothing, and a subclass may display them.
 
-    The results that a monitor receives are not yet redacted, so they may contain passwords.
+    The results that a monitor receives have not passed `Redactor.report`, so their findings may contain secrets.
     """
 
     def __init__(self, on_progress: Callable[[Progress], None] = lambda _: None) -> None:

@@ -220,8 +220,8 @@ class Report(NamedTuple):
     commands: Mapping[str, str] | None = None
     """By the name of each case, the command that reproduces the case, or ``None`` if the client is a function.
 
-    No report shows these commands, since only a secret with a telling name is hidden in them. A command includes any
-    ``--setup``, which may reset a database. So run it only in the environment of the trial.
+    No report shows these commands, since an argument whose name does not suggest a secret stays in them. A command
+    includes any ``--setup``, which may reset a database. So run it only in the environment of the trial.
     """
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""

@@ -1,14 +1,18 @@
 """Quoted output hides the secrets that a process was given, and keeps all other words."""
 
 import json
+import os
+import shlex
 import sys
 
 import pytest
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.delivery.model.output import quote_text, shorten
-from mockcontroller.failure_points.process.client_process import OUTPUT_BYTES, decode_tail
+from mockcontroller.failure_points.process.client_process import OUTPUT_BYTES, ClientProcess, decode_tail
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.report.title import name_program
+from tests.unit.failure_points.report.application_reports import build_loss, build_report
 
 SECRET = "Zx9q7Lm2Vb"
 
@@ -48,12 +52,39 @@ def test_opaque_argument_is_hidden_whole(value):
 
 
 @pytest.mark.parametrize(
-    "name", ["PGPASSWORD", "MYSQL_PWD", "AWS_SECRET_ACCESS_KEY", "GITHUB_TOKEN", "SECRET_KEY_BASE", "ENCRYPTION_KEY"]
+    "name",
+    ["PGPASSWORD", "MYSQL_PWD", "AWS_SECRET_ACCESS_KEY", "GITHUB_TOKEN", "SECRET_KEY_BASE", "ENCRYPTION_KEY", "DBPASS"],
 )
 def test_inherited_variable_whose_name_suggests_a_secret_is_hidden(name, monkeypatch):
     monkeypatch.setenv(name, SECRET)
 
     assert hide(f"using {SECRET}") == "using [hidden]"
+
+
+@pytest.mark.parametrize(
+    ("name", "template", "secret"),
+    [
+        ("DB_PASSWORD_PROD", "{}", "correct-horse-battery"),
+        ("PIP_INDEX_URL", "https://{}@packages.example.com/simple", SECRET),
+        ("STORAGE", "AccountName=app;AccountKey={};Suffix=example.com", "a1/B2+c3D4=="),
+        ("DB_PASSWORD", "{}", os.fsdecode(b"gr\xf6sse-42")),
+    ],
+)
+def test_secret_within_an_inherited_variable_is_hidden(name, template, secret, monkeypatch):
+    monkeypatch.setenv(name, template.format(secret))
+
+    assert hide(f"{name} -> {secret}") == f"{name} -> [hidden]"
+
+
+@pytest.mark.parametrize(
+    "words",
+    [["-pW1nter#24"], ["-u", "app:W1nter#24"], ["--pin", "W1nter#24"], ["-X", 'jaas=M password="W1nter#24";']],
+    ids=" ".join,
+)
+def test_word_of_a_shell_script_is_hidden_like_an_argument(words):
+    script = f"tool {shlex.join(words)}|sort || echo 'cannot connect'"
+
+    assert hide("cannot connect with W1nter#24", "bash", "-ec", script) == "cannot connect with [hidden]"
 
 
 @pytest.mark.parametrize("password", ["wonderland", "first@second", "caf%C3%A9-au-lait"])
@@ -92,6 +123,12 @@ def test_escaped_secret_is_hidden(show):
         "missing/relay2.py",
         sys.executable,
         "python3",
+        "{input_topic}",
+        "orders-v2-dlq,k8s-events",
+        "ORD-2024-001",
+        "2024-01-15",
+        "build/libs/missing",
+        "http://127.0.0.1:8080/api/v1/payments",
     ],
 )
 def test_plain_word_number_path_or_address_stays(word):
@@ -129,6 +166,30 @@ def test_secret_that_the_cut_of_a_long_output_splits_is_hidden(overhang):
 
     with Redactor({}, ["--password", password]).output_secrets.activate():
         assert "7" not in decode_tail(output.encode())
+
+
+def test_short_secret_in_a_coloured_log_is_hidden():
+    with Redactor({}, ["--password", "changeme"]).output_secrets.activate():
+        assert decode_tail(b"\x1b[36mpassword\x1b[0m=\x1b[35mchangeme\x1b[0m") == "password=[hidden]"
+
+
+def test_topic_stays_after_an_authorization_error():
+    assert hide("TopicAuthorizationFailedError: orders", "orders") == "TopicAuthorizationFailedError: orders"
+
+
+@pytest.mark.parametrize("topic", ["invoices", "inventory"])
+def test_case_keeps_a_topic_that_is_also_a_password(topic):
+    name = f"rejected-batch topic={topic}@Produce#1"
+    redactor = Redactor({}, ["--password", topic])
+
+    assert f"--faults '{name}'" in str(redactor.report(build_report(build_loss(name=name))))
+    assert redactor.text(f"{topic}-updates") == f"{topic}-updates"
+
+
+@pytest.mark.parametrize("program", [f"STRIPE_KEY={SECRET}", f"tool -p{SECRET}"])
+async def test_error_for_a_command_that_needs_a_shell_has_no_argument(program):
+    with pytest.raises(OptionError, match=r"cannot run (STRIPE_KEY=|tool )…: "):
+        await ClientProcess().run([program], keeps_stdout=False)
 
 
 def test_secret_that_an_excerpt_of_a_record_splits_is_hidden():
