@@ -132,7 +132,7 @@ def _add_registration_options(parser: argparse.ArgumentParser) -> None:
         action="append",
         default=[],
         help="listener to register, named PLAINTEXT by default; may be repeated; default: "
-        "PLAINTEXT://127.0.0.1:9092; with --config, the file's listeners are registered at 127.0.0.1:1, "
+        "PLAINTEXT://127.0.0.1:9092, or with --config the file's listeners at 127.0.0.1:1, "
         "so that no client reaches a production broker",
     )
     parser.add_argument(

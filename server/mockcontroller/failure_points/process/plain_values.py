@@ -6,8 +6,8 @@ import os
 import re
 import shutil
 
-# Such as `orders`, `OrderService`, `v2` or `k8s`. A longer run of letters is more likely a password than a word.
-_LOWER_WORD = r"(?:[a-z\d]{1,3}|\d{1,8}|[a-z]{1,14}+|[a-z]{0,14}+(?>[A-Z][a-z]{2,14})++)"
+# Such as `orders`, `OrderService`, `v2` or `DLT`. A longer run of letters is more likely a password than a word.
+_LOWER_WORD = r"(?:[a-z\d]{1,3}|[A-Z]{1,3}|\d{1,8}|[a-z]{1,14}+|[a-z]{0,14}+(?>[A-Z][a-z]{2,14})++)"
 _UPPER_WORD = r"(?:[A-Z\d]{1,3}|\d{1,8}|[A-Z]{1,14}+)"
 _VARIABLE = r"\$?\{[\w:]+\}|\$[A-Z_]+"
 # Such as `--from-beginning`, `orders-v2,invoices`, `build/libs` or `SCRAM-SHA-256`

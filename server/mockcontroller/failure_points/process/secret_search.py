@@ -11,7 +11,7 @@ import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from itertools import pairwise
+from itertools import dropwhile, pairwise
 
 from mockcontroller.failure_points.process.plain_values import is_location, is_plain
 from mockcontroller.failure_points.process.secrets import SECRET_WORD, USER_AND_PASSWORD, Scope, Secret
@@ -20,7 +20,7 @@ SECRET_NAME = re.compile(rf"[\w.-]*{SECRET_WORD}", re.IGNORECASE)
 """Matches a whole name whose last word marks a secret."""
 
 _SUSPECT_NAME = re.compile(
-    rf"{SECRET_WORD}|pass|key|auth|cred|jwt|dsn|webhook|(?<![a-z])(?:pat|pin|salt)(?![a-z])", re.IGNORECASE
+    rf"{SECRET_WORD}|key|auth|creds|jwt|dsn|webhook|(?<![a-z])(?:pat|pin|salt)(?![a-z])", re.IGNORECASE
 )
 """Finds a word that suggests a secret, but also occurs in names such as ``TOKEN_TTL`` or ``PARTITION_KEY``."""
 # Double-quoted, single-quoted or bare. Exactly one of the three groups matches.
@@ -39,14 +39,14 @@ _VARIABLE_NAME = re.compile(r"[A-Z][A-Z\d_]*")
 _LABELLED = re.compile(r"(?:[\w.-]+:(?![\w:]*//) ?|-p)(.+)", re.DOTALL)
 _TOKEN = re.compile(r"[\w.+/~-]+")
 _QUOTED_TOKEN = re.compile(r"""["']([^\s"']+)(?=["'])""")
-_SCRIPT_OPTION = re.compile(r"-[a-z]*c")
+_SCRIPT_OPTION = re.compile(r"-[a-z]*c[a-z]?")
 
 # A shorter value is likely to occur in any output by chance, so it is hidden only after the name of a secret.
 _MIN_OPAQUE_LENGTH = 6
 _MIN_PASSWORD_WORD_LENGTH = 9
 """For a named secret that is a plain word. This excludes ``postgres``, ``password`` and ``changeit``."""
 _MIN_SUSPECT_WORD_LENGTH = 12
-"""For the plain value of a variable whose name only suggests a secret."""
+"""For the plain value of a variable such as ``DB_PASSWORD_PROD``, whose name has further words."""
 _MIN_TOKEN_LENGTH = 9
 """For an opaque part of a longer value. This excludes the names in a script, such as ``psycopg2``."""
 
@@ -54,8 +54,8 @@ _MIN_TOKEN_LENGTH = 9
 def expand_scripts(arguments: Sequence[str]) -> list[str]:
     """Return the arguments, followed by the words of each script that they give to a shell, as in ``sh -c SCRIPT``."""
     words = list(arguments)
-    for shell, option, script in zip(arguments, arguments[1:], arguments[2:], strict=False):
-        if shell.endswith("sh") and _SCRIPT_OPTION.fullmatch(option):
+    for option, script in pairwise(dropwhile(lambda word: not word.endswith(("sh", "su")), arguments)):
+        if _SCRIPT_OPTION.fullmatch(option):
             lexer = shlex.shlex(script, posix=True, punctuation_chars=True)
             lexer.whitespace_split = True
             lexer.commenters = ""
@@ -68,10 +68,7 @@ def expand_scripts(arguments: Sequence[str]) -> list[str]:
 def parse_secret(value: str) -> Iterator[Secret]:
     """Yield each line of a value that is certainly a secret, since a report may indent or omit lines."""
     for line in map(str.strip, value.splitlines()):
-        if is_plain(line):
-            yield _build_secret(line, _MIN_PASSWORD_WORD_LENGTH, Scope.WHOLE_WORD)
-        else:
-            yield _build_secret(line, _MIN_OPAQUE_LENGTH)
+        yield _build_secret(line, _MIN_PASSWORD_WORD_LENGTH if is_plain(line) else _MIN_OPAQUE_LENGTH)
 
 
 def find_named_secrets(arguments: Iterable[str]) -> Iterator[Secret]:
@@ -96,8 +93,8 @@ def find_possible_secrets(arguments: Iterable[str], environment: Mapping[str, st
     for name, value in environment.items():
         if _SUSPECT_NAME.search(name) or _URL_WITH_USER.search(value):
             yield from _search_argument(value)
-            if is_plain(value) and not is_location(value):
-                yield _build_secret(value, _MIN_SUSPECT_WORD_LENGTH, Scope.WHOLE_WORD)
+        if re.search(SECRET_WORD, name, re.IGNORECASE) and not is_location(value) and not _URL.fullmatch(value):
+            yield _build_secret(value, _MIN_SUSPECT_WORD_LENGTH)
 
 
 def _search_argument(argument: str) -> Iterator[Secret]:
@@ -119,7 +116,8 @@ def _search_value(value: str) -> Iterator[Secret]:
     if is_plain(value):
         yield Secret(value, Scope.AFTER_NAME)
         return
-    if not _URL.fullmatch(value):
+    is_url = _URL.fullmatch(value) is not None
+    if not is_url:
         yield _build_secret(value, _MIN_OPAQUE_LENGTH)
     for token in {*_TOKEN.findall(value), *_QUOTED_TOKEN.findall(value)}:
         if is_plain(token):
@@ -127,9 +125,9 @@ def _search_value(value: str) -> Iterator[Secret]:
             continue
         # The secret of a webhook is a segment of its URL, whereas a key in base64 has slashes of its own.
         opaque_segments = [segment for segment in token.split("/") if segment and not is_plain(segment)]
-        parts = [*opaque_segments, token] if opaque_segments and "//" not in token else opaque_segments
+        parts = [*opaque_segments, token] if opaque_segments and not is_url else opaque_segments
         yield from (_build_secret(part, _MIN_TOKEN_LENGTH) for part in parts)
 
 
-def _build_secret(value: str, min_length: int, scope: Scope = Scope.ANYWHERE) -> Secret:
-    return Secret(value, scope if len(value) >= min_length else Scope.AFTER_NAME)
+def _build_secret(value: str, min_length: int) -> Secret:
+    return Secret(value, Scope.ANYWHERE if len(value) >= min_length else Scope.AFTER_NAME)

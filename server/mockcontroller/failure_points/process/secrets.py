@@ -18,8 +18,8 @@ from urllib.parse import quote, unquote
 from kafkaproto.secrets import HIDDEN
 
 SECRET_WORD = (
-    r"(?:pass(?:w(?:or)?d|phrase)|(?<![a-z])(?:pass|pw)(?![a-z])|pwd|secret|token"
-    r"|(?:api|access|account|secret|private|keystore)[_.-]?key)"
+    r"(?:pass(?:w(?:or)?d|phrase)|(?<!by)pass(?![a-z])|(?<![a-z])pw(?![a-z])|pwd|secret|token|credentials?"
+    r"|authorization(?!\w)|(?:api|access|account|secret|private|keystore)[_.-]?key)"
 )
 """The pattern of a word that marks the name of a secret."""
 USER_AND_PASSWORD = r"""[^\s/:@="']*:(?!//|\d+[/,;?])((?:(?!://)[^\s"']){1,1000})@"""
@@ -36,7 +36,11 @@ _REQUEST_FIELD = re.compile(
 )
 # What precedes the value in `password=x`, `"password": "x"`, `--signing-key x`, `['--token', 'x']` or a JAAS config
 _NAME_BEFORE_VALUE = re.compile(
-    rf"""(?:{SECRET_WORD}|[a-z][_.-]key)[\\"']*(?: *[=:,] *| )[\\"']*|\buser_\w+=\\*\"""", re.IGNORECASE
+    rf"""
+    (?: {SECRET_WORD} (?: [_.-] \w{{1,20}} )? | [a-z][_.-] (?: key | auth ) ) [\\"']* (?: \ *[=:,]\ * | \ ) [\\"']*
+    | \b user_\w+ = \\* "
+    """,
+    re.IGNORECASE | re.VERBOSE,
 )
 _WORD_CHARACTER = re.compile(r"[\w-]")
 
@@ -44,12 +48,11 @@ _Span = tuple[int, int]
 
 
 class Scope(Enum):
-    """Where a value is hidden. The more likely the value is to occur by chance, the narrower its scope is."""
+    """Where a value is hidden."""
 
     ANYWHERE = auto()
-    WHOLE_WORD = auto()
     AFTER_NAME = auto()
-    """Only as a whole word after the name of a secret, as in ``password=test``."""
+    """Only after the name of a secret, as in ``password=test``, since the value is likely to occur by chance."""
 
 
 class Secret(NamedTuple):
@@ -87,12 +90,9 @@ class Secrets:
             yield from (match.span(1) for match in pattern.finditer(text) if match[1])
         for value in self._values[Scope.ANYWHERE]:
             yield from _find_all(text, value)
-        for value in self._values[Scope.WHOLE_WORD]:
-            yield from (span for span in _find_all(text, value) if _is_whole_word(text, span))
         for start in (match.end() for match in _NAME_BEFORE_VALUE.finditer(text)):
-            values = [value for value in self._values[Scope.AFTER_NAME] if text.startswith(value, start)]
-            spans = [(start, start + len(value)) for value in values]
-            yield from (span for span in spans if _is_whole_word(text, span))
+            ends = [start + len(value) for value in self._values[Scope.AFTER_NAME] if text.startswith(value, start)]
+            yield from ((start, end) for end in ends if not _WORD_CHARACTER.match(text, end))
 
     @contextmanager
     def activate(self) -> Iterator[None]:
@@ -127,8 +127,3 @@ def _find_all(text: str, value: str) -> Iterator[_Span]:
     start = -1
     while (start := text.find(value, start + 1)) >= 0:
         yield start, start + len(value)
-
-
-def _is_whole_word(text: str, span: _Span) -> bool:
-    start, end = span
-    return not _WORD_CHARACTER.search(text[max(start - 1, 0) : start] + text[end : end + 1])

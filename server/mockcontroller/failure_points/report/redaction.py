@@ -29,9 +29,9 @@ if TYPE_CHECKING:
 class Redactor:
     """Hides the secrets of the mock's ``options``, of the arguments in ``command``, and of the environment.
 
-    Quoted output loses both the named and the possible secrets during the trial. The report's own sentences lose only
-    the named secrets, since they must still name a topic such as ``orders2024``. The names of cases stay as they are,
-    so that they can be repeated. ``has_requests`` is as in `Secrets`.
+    Both the named and the possible secrets are hidden in quoted output. In the report's own sentences only the named
+    secrets are hidden, since those sentences must still name a topic such as ``orders2024``. The names of cases stay as
+    they are, so that a case can be repeated. ``has_requests`` is as in `Secrets`.
     """
 
     def __init__(self, options: Mapping[str, Any], command: Sequence[str] = (), *, has_requests: bool = False) -> None:

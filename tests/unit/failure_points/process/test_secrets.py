@@ -84,7 +84,10 @@ def test_secret_within_an_inherited_variable_is_hidden(name, template, secret, m
 def test_word_of_a_shell_script_is_hidden_like_an_argument(words):
     script = f"tool {shlex.join(words)}|sort || echo 'cannot connect'"
 
-    assert hide("cannot connect with W1nter#24", "bash", "-ec", script) == "cannot connect with [hidden]"
+    assert (
+        hide("cannot connect with W1nter#24", "bash", "-euo", "pipefail", "-c", script)
+        == "cannot connect with [hidden]"
+    )
 
 
 @pytest.mark.parametrize("password", ["wonderland", "first@second", "caf%C3%A9-au-lait"])
@@ -127,6 +130,8 @@ def test_escaped_secret_is_hidden(show):
         "orders-v2-dlq,k8s-events",
         "ORD-2024-001",
         "2024-01-15",
+        "orders.DLT",
+        "http://localhost:8080/oauth2/callback",
         "build/libs/missing",
         "http://127.0.0.1:8080/api/v1/payments",
     ],
@@ -149,7 +154,7 @@ def test_directory_and_settings_with_a_secret_word_in_their_names_stay(monkeypat
     variables = {
         "PWD": str(tmp_path),
         "TOKEN_TTL": "3600000",
-        "PARTITION_KEY": "customer_id",
+        "PARTITION_KEY": "customer_number",
         "AUTH_MODE": "production",
     }
     for name, value in variables.items():
@@ -173,6 +178,25 @@ def test_short_secret_in_a_coloured_log_is_hidden():
         assert decode_tail(b"\x1b[36mpassword\x1b[0m=\x1b[35mchangeme\x1b[0m") == "password=[hidden]"
 
 
+@pytest.mark.parametrize("name", ["DB_PASSWORD_PROD", "DBPASS", "DB_CREDENTIALS", "REDIS_AUTH", "SIGNING_KEY"])
+def test_plain_value_is_hidden_after_the_name_of_its_variable(name, monkeypatch):
+    monkeypatch.setenv(name, "changeme")
+
+    assert hide(repr({name: "changeme"})) == repr({name: "[hidden]"})
+
+
+def test_long_password_is_hidden_inside_a_word(monkeypatch):
+    monkeypatch.setenv("DB_PASSWORD", "wonderland")
+
+    assert hide("mysql -pwonderland") == "mysql -p[hidden]"
+
+
+def test_authorization_field_of_a_request_is_hidden_but_not_an_id():
+    body = {"authorization": "Bearer abc", "authorization_id": "A7"}
+
+    assert Redactor({}, has_requests=True).text(json.dumps(body)) == json.dumps({**body, "authorization": "[hidden]"})
+
+
 def test_topic_stays_after_an_authorization_error():
     assert hide("TopicAuthorizationFailedError: orders", "orders") == "TopicAuthorizationFailedError: orders"
 
@@ -183,7 +207,6 @@ def test_case_keeps_a_topic_that_is_also_a_password(topic):
     redactor = Redactor({}, ["--password", topic])
 
     assert f"--faults '{name}'" in str(redactor.report(build_report(build_loss(name=name))))
-    assert redactor.text(f"{topic}-updates") == f"{topic}-updates"
 
 
 @pytest.mark.parametrize("program", [f"STRIPE_KEY={SECRET}", f"tool -p{SECRET}"])
