@@ -11,14 +11,14 @@ from tests.unit.command.every_fault_runs import run_every_fault
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
 
-def test_loss_without_faults_is_wrong_and_the_printed_command_repeats_it():
-    process = run_every_fault(
-        "--real-brokers", "1", "--", *build_command("same_sequence_producer.py", "{output_topic}")
-    )
+def test_loss_without_faults_is_wrong_and_the_printed_options_repeat_it():
+    arguments = ["--real-brokers", "1", "--", *build_command("same_sequence_producer.py", "{output_topic}")]
+
+    process = run_every_fault(*arguments)
 
     assert process.returncode == 1, process.stderr
-    (command,) = [line for line in process.stdout.splitlines() if "mock-controller every-fault" in line]
-    repetition = run_every_fault(*shlex.split(command)[2:])
+    (options,) = [line for line in process.stdout.splitlines() if line.lstrip().startswith("--faults")]
+    repetition = run_every_fault(*shlex.split(options), *arguments)
     assert repetition.returncode == 1, repetition.stderr
     for output in (process.stdout, repetition.stdout):
         assert "no-fault@Produce#2: its output lacks records without any fault" in output
