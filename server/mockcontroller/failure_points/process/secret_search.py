@@ -10,7 +10,6 @@ import os
 import re
 import shlex
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from contextlib import suppress
 from itertools import dropwhile, pairwise
 
 from mockcontroller.failure_points.process.plain_values import is_location, is_plain
@@ -56,13 +55,19 @@ def expand_scripts(arguments: Sequence[str]) -> list[str]:
     words = list(arguments)
     for option, script in pairwise(dropwhile(lambda word: not word.endswith(("sh", "su")), arguments)):
         if _SCRIPT_OPTION.fullmatch(option):
-            lexer = shlex.shlex(script, posix=True, punctuation_chars=True)
-            lexer.whitespace_split = True
-            lexer.commenters = ""
-            # A here-document may have an unpaired quote. The script as a whole is still searched.
-            with suppress(ValueError):
-                words += expand_scripts(list(lexer))
+            words += expand_scripts(_split_script(script))
     return words
+
+
+def _split_script(script: str) -> list[str]:
+    lexer = shlex.shlex(script, posix=True, punctuation_chars=True)
+    lexer.whitespace_split = True
+    lexer.commenters = ""
+    try:
+        return list(lexer)
+    except ValueError:
+        # A comment or a here-document may have an unpaired quote.
+        return [word.strip("\"'") for word in script.split()]
 
 
 def parse_secret(value: str) -> Iterator[Secret]:

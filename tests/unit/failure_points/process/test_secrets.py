@@ -90,6 +90,12 @@ def test_word_of_a_shell_script_is_hidden_like_an_argument(words):
     )
 
 
+def test_script_with_an_unpaired_quote_is_still_searched():
+    script = "# don't retry\ntool -u 'app:W1nter#24'"
+
+    assert hide("using W1nter#24", "sh", "-c", script) == "using [hidden]"
+
+
 @pytest.mark.parametrize("password", ["wonderland", "first@second", "caf%C3%A9-au-lait"])
 def test_password_of_an_inherited_url_is_hidden_whole(password, monkeypatch):
     monkeypatch.setenv("DATABASE_URL", f"postgres://app:{password}@db:5432/app")
