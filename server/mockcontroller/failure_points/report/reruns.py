@@ -6,9 +6,9 @@ A report gives only the options that select the case. The user's command line ma
 
 from __future__ import annotations
 
+import shlex
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.report.shell_quoting import quote_command
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:
@@ -25,14 +25,14 @@ RERUN_ADVICE = (
 )
 
 
-def list_rerun_lines(result: Result, encoding: str = "utf-8") -> list[str]:
+def list_rerun_lines(result: Result) -> list[str]:
     """Return the lines for a plain-text report. The options stand alone, so that they are easy to copy."""
-    return [f"to reproduce, {RERUN_ADVICE}:", f"  {format_case_options(result, encoding)}"]
+    return [f"to reproduce, {RERUN_ADVICE}:", f"  {format_case_options(result)}"]
 
 
-def format_case_options(result: Result, encoding: str = "utf-8") -> str:
+def format_case_options(result: Result) -> str:
     """Return the options that run only this case, as text for a shell."""
-    return quote_command(list_case_arguments(result), encoding)
+    return shlex.join(list_case_arguments(result))
 
 
 def select_case(result: Result) -> dict[str, object]:

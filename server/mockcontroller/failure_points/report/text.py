@@ -6,7 +6,7 @@ application gets only a few of these combinations, so its cases are shown as a l
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
 from rich.table import Table
@@ -32,12 +32,11 @@ _STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUT
 
 def print_report(report: Report, console: Console) -> None:
     """Print a report."""
-    wrong_lines = [line for result in report.wrong for line in _list_case_lines(result, report, console.encoding)]
     if report.record_count is None:
-        blocks = _list_admin_blocks(report, wrong_lines)
+        blocks = _list_admin_blocks(report)
         tone = Tone.BAD if report.wrong or report.error else Tone.GOOD
     else:
-        blocks = _list_application_lines(report, wrong_lines, console.width)
+        blocks = _list_application_lines(report, console.width)
         tone = state_verdict(report).tone
     for block in blocks:
         # A line that the terminal wraps can still be copied whole.
@@ -45,23 +44,25 @@ def print_report(report: Report, console: Console) -> None:
     console.print(Text(report.format_totals(), f"bold {_STYLES[tone]}"), soft_wrap=True)
 
 
-def _list_admin_blocks(report: Report, wrong_lines: Sequence[Text]) -> Iterator[Text | Table]:
+def _list_admin_blocks(report: Report) -> Iterator[Text | Table]:
     cells = {result.case[0].headings: _format_cell(result) for result in report.results if len(result.case) == 1}
     for result in report.advisories:
         cells[result.case[0].headings] = _format_cell(result) if result.right else Text("warning", "yellow")
     if cells:
         yield _build_table(cells)
-    yield from wrong_lines
+    for result in report.wrong:
+        yield from _list_case_lines(result, report)
     yield from (Text(f"\n{note}", "yellow") for note in report.notes)
     yield Text()
 
 
-def _list_application_lines(report: Report, wrong_lines: Sequence[Text], width: int) -> Iterator[Text]:
+def _list_application_lines(report: Report, width: int) -> Iterator[Text]:
     verdict = state_verdict(report)
     yield Text(verdict.text, f"bold {_STYLES[verdict.tone]}")
     if qualification := " ".join(qualify_verdict(report)):
         yield Text(strip_control_codes(qualification))
-    yield from wrong_lines
+    for result in report.wrong:
+        yield from _list_case_lines(result, report)
     for risk in report.risks:
         yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
     # The wrong cases are described above, so the list of cases is printed only if some case is not wrong.
@@ -87,7 +88,7 @@ def _list_coverage_lines(report: Report) -> list[str]:
     return [*report.coverage.describe_extent(), *(f"not tried: {line}" for line in report.coverage.omissions)]
 
 
-def _list_case_lines(result: Result, report: Report, encoding: str) -> Iterator[Text]:
+def _list_case_lines(result: Result, report: Report) -> Iterator[Text]:
     yield Text()
     yield Text(f"{result.name}: {describe_result(result)}", "red")
     output_lines = [Text(f"  {line}", "dim") for line in label_last_lines(result.output)]
@@ -102,7 +103,7 @@ def _list_case_lines(result: Result, report: Report, encoding: str) -> Iterator[
         yield from (Text(f"  {line}", "bold") for line in result.difference)
         yield from (Text(f"  {line}") for line in result.cause_lines)
     if not report.is_function:
-        yield from (Text(f"  {line}") for line in list_rerun_lines(result, encoding))
+        yield from (Text(f"  {line}") for line in list_rerun_lines(result))
 
 
 def _list_cases(report: Report, width: int) -> Iterator[Text]:

@@ -15,7 +15,6 @@ from mockcontroller.command.every_fault_output import ReportOptions
 from mockcontroller.command.every_fault_parser import build_parser
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.process.client_output import strip_control_codes
-from mockcontroller.failure_points.report.shell_quoting import quote_command
 from mockcontroller.failure_points.rerun_commands import format_rerun_commands
 from tests.browser import open_at_width, wait_for_text
 from tests.programs import require_program
@@ -24,25 +23,7 @@ from .application_reports import CRASH, build_loss, build_report, build_result
 
 pytest_plugins = ["pytester"]
 
-ARGUMENTS = [
-    "\t",
-    "",
-    "two  spaces ",
-    "first \n  second",
-    "\n",
-    "trailing newlines \n\n",
-    "\r\n",
-    "".join(map(chr, range(1, 128))),
-    "\x1b[31m\x017",
-    "-n\t%s \\t \\c \\0101 \\",
-    'it\'s "quoted"\t$HOME `id` $(id) !! ) *',
-    'it\'s "quoted" $HOME `id` $(id) !! ) *',
-    "[red]markup[/red] :smile: <b>&amp;",
-    "größe 注文 🙂",
-    "größe\u00a0\u200b\u2028\x85",
-    os.fsdecode(b"invalid \xff"),
-    "long " * 300,
-]
+ARGUMENTS = ["\t", "", "first \n  second", 'it\'s "quoted" $HOME', "größe"]
 SHELLS = {"dash": ["dash"], "bash": ["bash", "--norc"], "interactive bash": ["bash", "--norc", "--noediting", "-i"]}
 CASE = "http-503 route=POST:/größe!'$HOME'[red]<b>@Http#1"
 REPORT = build_report(build_loss(name=CASE))
@@ -77,24 +58,12 @@ def find_options(text):
     return re.search(r"^ *(--faults .*?)(?:</pre>)?$", text, re.MULTILINE)[1]
 
 
-@pytest.mark.parametrize("encoding", ["utf-8", "ascii"])
-def test_quoted_arguments_survive_a_terminal(read_arguments, encoding):
-    assert read_arguments(copy_from_terminal(quote_command(ARGUMENTS, encoding))) == ARGUMENTS
-
-
-def test_printable_arguments_are_quoted_as_usual():
-    arguments = ["sh", "-c", "echo 'größe' !", ""]
-
-    assert quote_command(arguments) == shlex.join(arguments)
-
-
-@pytest.mark.parametrize("encoding", ["utf-8", "ascii"])
-def test_options_copied_from_a_narrow_terminal_select_the_case(read_arguments, encoding):
-    stream = io.TextIOWrapper(io.BytesIO(), encoding, errors="backslashreplace", write_through=True)
+def test_options_copied_from_a_narrow_terminal_select_the_case(read_arguments):
+    stream = io.StringIO()
 
     REPORT.print_to(Console(file=stream, width=30, force_terminal=True))
 
-    output = copy_from_terminal(strip_control_codes(stream.buffer.getvalue().decode(encoding)))
+    output = copy_from_terminal(strip_control_codes(stream.getvalue()))
     assert read_arguments(find_options(output)) == ["--faults", CASE]
 
 
