@@ -11,7 +11,6 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.protocol.releases import release_facts, release_number, release_of
 from mockcontroller.listener.limits import Limits
 from mockcontroller.node.node import OPEN_TO_ALL, Security
@@ -19,15 +18,13 @@ from mockcontroller.options.configs import check_replicas
 from mockcontroller.options.listeners import OF_SECURITY, listeners_of
 from mockcontroller.options.node import NodeConfig, ids_of
 from mockcontroller.options.scenario import warn_of_process_options, with_scenario
-from mockcontroller.options.table import OF_ONE_NODE, check, default_of
+from mockcontroller.options.table import OF_ONE_NODE, check, get_or_default
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
-    from kafkaproto.client import ClientConfig
     from mockcontroller.faults.reach import FaultReach
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
-    from mockcontroller.storage.options import StorageOptions
     from mockcontroller.storage.store import Store
 
 STORED = frozenset({"data_dir", "from_", "from_controller"})
@@ -202,22 +199,18 @@ def _choose_first_epoch(options: Mapping[str, Any]) -> int:
     return 1
 
 
-def _get_or_default(options: Mapping[str, Any], name: str) -> Any:
-    return options.get(name, default_of(name))
-
-
 def _select_node_options(options: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in options.items() if name in OF_ONE_NODE}
 
 
 def _build_limits(options: Mapping[str, Any]) -> Limits:
     try:
-        idle_timeout = _get_or_default(options, "idle_timeout_ms") / 1000
+        idle_timeout = get_or_default(options, "idle_timeout_ms") / 1000
     except OverflowError:
         raise OptionError("--idle-timeout-ms: the number is out of range") from None
     return Limits(
-        max_frame_bytes=_get_or_default(options, "max_frame_bytes"),
-        max_connections=_get_or_default(options, "max_connections"),
+        max_frame_bytes=get_or_default(options, "max_frame_bytes"),
+        max_connections=get_or_default(options, "max_connections"),
         idle_timeout=idle_timeout,
     )
 
@@ -313,96 +306,22 @@ def _build_nodes(options: Mapping[str, Any], listener_name: str) -> tuple[NodeCo
 def _load_nodes(
     options: Mapping[str, Any], listener_name: str, *, keeps_scram_keys: bool
 ) -> tuple[tuple[NodeConfig, ...], Store]:
-    """Load a stored or copied log, and return the nodes that continue it, and its store.
+    """Load a stored or copied log, and return the nodes that continue it, and its store."""
+    from mockcontroller.node.stored_log import load_store
 
-    ``keeps_scram_keys`` is as in `StorageOptions`.
-    """
     if "nodes" not in options:
-        store = _open_store(
-            options,
-            {**_select_node_options(options), "listener_name": listener_name},
-            keeps_scram_keys=keeps_scram_keys,
-        )
+        node_options = {**_select_node_options(options), "listener_name": listener_name}
+        store = load_store(options, node_options, keeps_scram_keys=keeps_scram_keys)
         return (store.config,), store
     if "data_dir" in options:
         raise OptionError("--data-dir cannot be used with --nodes; use --from to start from existing metadata")
     from mockcontroller.storage.effective_options import FIRST_START_OPTIONS
 
     log_options = {name: options.get(name) for name in ("cluster_id", "static_configs", *FIRST_START_OPTIONS)}
-    store = _open_store(options, log_options, keeps_scram_keys=keeps_scram_keys)
+    store = load_store(options, log_options, keeps_scram_keys=keeps_scram_keys)
     log_settings = store.settled
     assert log_settings is not None, "a copied log is never empty"
 
     effective_options = {**options, **log_settings.build_shared_options(options), "cluster_id": store.config.cluster_id}
     nodes = _build_nodes(effective_options, listener_name)
     return tuple(map(log_settings.apply_log_settings, nodes)), store
-
-
-def _open_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, keeps_scram_keys: bool) -> Store:
-    """Open the store. On a terminal, a line shows the progress of a long load."""
-    from kafkaproto.kraft.log_reading.progress import ProgressLine
-    from mockcontroller.storage.startup import open_store
-
-    source = options.get("from_controller") or options.get("from_") or options["data_dir"]
-    progress = ProgressLine(f"loading {source}")
-    try:
-        storage_options = _build_storage_options(options, keeps_scram_keys=keeps_scram_keys)
-        return open_store(node_options, storage_options, seed=options.get("seed"), report=progress)
-    finally:
-        progress.end()
-
-
-def _build_storage_options(options: Mapping[str, Any], *, keeps_scram_keys: bool) -> StorageOptions:
-    from pathlib import Path
-
-    from mockcontroller.storage.options import StorageOptions
-    from mockcontroller.storage.snapshot_generator import SnapshotLimits
-
-    def get_path(name: str) -> Path | None:
-        return Path(options[name]) if name in options else None
-
-    if {"from_", "from_controller"} <= options.keys():
-        raise OptionError("--from-controller cannot be used with --from")
-    client = None
-    if "from_controller" in options:
-        try:
-            parse_addresses(options["from_controller"])
-        except ValueError as error:
-            raise OptionError(f"--from-controller: {error}") from None
-        client = _read_client_config(options)
-
-    return StorageOptions(
-        data_dir=get_path("data_dir"),
-        source=get_path("from_"),
-        controllers=options.get("from_controller"),
-        segment_bytes=_get_or_default(options, "metadata_log_segment_bytes"),
-        snapshots=SnapshotLimits(
-            bytes_between=_get_or_default(options, "metadata_log_max_record_bytes_between_snapshots"),
-            interval_ms=_get_or_default(options, "metadata_log_max_snapshot_interval_ms"),
-            retention_bytes=_get_or_default(options, "metadata_max_retention_bytes"),
-        ),
-        schemas=get_path("schemas"),
-        client=client,
-        keeps_scram_keys=keeps_scram_keys,
-    )
-
-
-def _read_client_config(options: Mapping[str, Any]) -> ClientConfig:
-    """Read the settings for the connections of ``--from-controller``."""
-    from dataclasses import replace
-
-    from kafkaproto.client import ClientConfig, ConfigError
-    from kafkaproto.tools.runner import read_config
-
-    config = ClientConfig()
-    if "command_config" in options:
-        try:
-            config = read_config(str(options["command_config"]), "mock-controller")
-        except ConfigError as error:
-            raise OptionError(f"--command-config: {error}") from None
-    try:
-        return replace(
-            config, connect_to=options.get("connect_to", ()), expect_cluster_id=options.get("expect_cluster_id")
-        )
-    except ConfigError as error:
-        raise OptionError(f"--connect-to: {error.reason}") from None

@@ -582,6 +582,11 @@ def name_keywords() -> Iterator[None]:
         raise
 
 
+def get_or_default(options: Mapping[str, Any], name: str) -> Any:
+    """Return the value of an option, or its default if the option is not given."""
+    return options.get(name, default_of(name))
+
+
 def default_of(name: str) -> Any:
     """Return the default of an option, or ``None`` if it has no fixed default."""
     return OPTIONS[name].default
