@@ -140,10 +140,9 @@ class _TrafficPrinter:
 
     def print_ready(self, address: Address) -> None:
         if self._is_json:
-            print(json_text({"event": "ready", "listen": str(address)}))
+            print(json_text({"event": "ready", "listen": str(address)}), flush=True)
         else:
-            print(f"listening on {address}")
-        sys.stdout.flush()
+            print(f"listening on {address}", flush=True)
 
     def print_exchange(self, number: int, connection: CapturedConnection, exchange: Exchange) -> None:
         """Print an exchange, and count it for `print_summary` if its API version was removed."""

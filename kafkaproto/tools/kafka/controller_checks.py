@@ -114,7 +114,8 @@ def _skip_if_quorum_is_unreadable(tool: str, subject: str) -> Iterator[None]:
     except ClientError as error:
         cause = error.last if isinstance(error, DeadlineError) else error
         is_denied = isinstance(cause, AdminError) and cause.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
-        if _suggests_no_leader(cause) or (getattr(cause, "api", None) != _API and not is_denied):
+        concerns_only_the_check = is_denied or getattr(cause, "api", None) == _API
+        if _suggests_no_leader(cause) or not concerns_only_the_check:
             raise
         # A cluster without DescribeQuorum has no quorum to endanger.
         if not isinstance(cause, UnsupportedByServerError):

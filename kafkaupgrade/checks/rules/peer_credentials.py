@@ -104,7 +104,10 @@ def _switches_mechanism(running: PeerConnection | Unknown, written: PeerConnecti
 def _find_defect(
     users: ScramUsers, servers: list[Member], connection: PeerConnection | Unknown
 ) -> _Defect | Unknown | None:
-    """Return why the servers are certain to reject the connection, or why its password cannot be compared."""
+    """Return why the servers are certain to reject the connection, or ``None``.
+
+    The result is an `Unknown` if the password cannot be compared.
+    """
     if isinstance(connection, Unknown):
         return None
     if not any(uses_stored_credentials(server.config.next, connection) for server in servers):

@@ -135,7 +135,10 @@ def _audit_dynamic_configs(
         if resource.type not in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
             continue
         for name, value in sorted(configs.items()):
-            for violation in [] if value == HIDDEN else find_violations(resource.type, name, value):
+            if value == HIDDEN:
+                # `_list_replaced_names` reports the config as not audited.
+                continue
+            for violation in find_violations(resource.type, name, value):
                 yield Finding(resource, static=False, violation=violation)
         if resource.type == ConfigResourceType.TOPIC:
             yield from audit_overrides(resource, configs, rules, level)

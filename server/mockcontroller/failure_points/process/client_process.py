@@ -144,11 +144,15 @@ def _explain_failed_start(program: str, error: OSError) -> str:
         if isinstance(error, PermissionError):
             return f"{problem}; make it executable with chmod +x, or put its interpreter before it"
         return f"{problem}; a script must begin with #! and an installed interpreter, and must not have CRLF line ends"
-    if " " in program or "=" in program:
+    if first_word := re.match("[^ =]*[ =]", program):
         # The rest is a command line or the value of a variable, so it may hold secrets.
-        problem = f"cannot run {re.sub(r'(?s)(?<=[ =]).*', '…', program, count=1)}: {error.strerror}"
+        problem = f"cannot run {first_word[0]}…: {error.strerror}"
         return f"{problem}; no shell runs the command, so give each word as an argument, and set variables with env"
     return problem
+
+
+def _decode_without_colours(output: bytes) -> str:
+    return strip_control_codes(output.decode("utf-8", "replace"))
 
 
 def _read_tail(output: IO[bytes]) -> str:
@@ -163,6 +167,6 @@ def decode_tail(output: bytes) -> str:
     The earlier bytes serve to recognize a secret that the cut splits. If the cut splits a line, the rest of that line
     is dropped too, or in a very long line the rest of the word.
     """
-    earlier, text = (strip_control_codes(data.decode("utf-8", "replace")) for data in (output[:-OUTPUT_BYTES], output))
-    tail = hide_secrets(text, start=len(earlier))
+    cut = len(_decode_without_colours(output[:-OUTPUT_BYTES]))
+    tail = hide_secrets(_decode_without_colours(output), start=cut)
     return _CUT_TEXT.sub("…", tail, count=1) if len(output) > OUTPUT_BYTES else tail

@@ -10,7 +10,7 @@ import shutil
 _LOWER_WORD = r"(?:[a-z\d]{1,3}|[A-Z]{1,3}|\d{1,8}|[a-z]{1,14}+|[a-z]{0,14}+(?>[A-Z][a-z]{2,14})++)"
 _UPPER_WORD = r"(?:[A-Z\d]{1,3}|\d{1,8}|[A-Z]{1,14}+)"
 _VARIABLE = r"\$?\{[\w:]+\}|\$[A-Z_]+"
-# Such as `--from-beginning`, `orders-v2,invoices`, `build/libs` or `SCRAM-SHA-256`
+# Words of one case that are joined by punctuation, such as `--from-beginning`, `build/libs` or `SCRAM-SHA-256`
 _WORDS = "|".join(
     rf"[-/]{{0,2}}(?:{word}|{_VARIABLE})(?>[-_./, ]++(?:{word}|{_VARIABLE})(?![^-_./, ]))*+/?"
     for word in (_LOWER_WORD, _UPPER_WORD)

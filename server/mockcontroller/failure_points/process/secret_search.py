@@ -98,7 +98,8 @@ def find_possible_secrets(arguments: Iterable[str], environment: Mapping[str, st
     for name, value in environment.items():
         if _SUSPECT_NAME.search(name) or _URL_WITH_USER.search(value):
             yield from _search_argument(value)
-        if re.search(SECRET_WORD, name, re.IGNORECASE) and not is_location(value) and not _URL.fullmatch(value):
+        # A variable such as TOKEN_URL or PASSWORD_FILE only says where a secret is.
+        if re.search(SECRET_WORD, name, re.IGNORECASE) and not (is_location(value) or _URL.fullmatch(value)):
             yield _build_secret(value, _MIN_SUSPECT_WORD_LENGTH)
 
 

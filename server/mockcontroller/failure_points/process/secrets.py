@@ -79,10 +79,12 @@ class Secrets:
         """Return the text from the index ``start`` on without secrets, including a secret that begins earlier."""
         pieces: list[str] = []
         for secret_start, secret_end in sorted(self._find(text)):
-            if secret_end > start:
-                if secret_start >= start or not pieces:
-                    pieces += [text[start:secret_start], HIDDEN]
-                start = secret_end
+            if secret_end <= start:
+                continue
+            overlaps_previous = bool(pieces) and secret_start < start
+            if not overlaps_previous:
+                pieces += [text[start:secret_start], HIDDEN]
+            start = secret_end
         return "".join([*pieces, text[start:]])
 
     def _find(self, text: str) -> Iterator[_Span]:
