@@ -28,6 +28,7 @@ def build_inputs(template):
         pytest.param(b'{"id":"A-#","unit":"EUR"}', lambda n: {"value": b"EUR|A-%d" % n}, id="JSON field in a row"),
         pytest.param(b"EUR,A#", lambda n: {"value": b'{"orders": [{"id": "A%d"}]}' % n}, id="CSV field in JSON"),
         pytest.param(b"A#", lambda n: {"value": b"x " * n + b"A%d" % n}, id="word at any place"),
+        pytest.param(b'{"id":"A-#"}', lambda n: {"value": b"%d of A-%d" % (21 - n, n)}, id="two words in a text"),
         pytest.param(b"A#", lambda n: {"headers": (Header("cause", b"A%d" % n),)}, id="header"),
     ],
 )
@@ -55,6 +56,12 @@ def test_each_output_is_traced_to_its_input(template, build_output):
 def test_computed_numbers_give_no_certain_link(values):
     link = find_link(build_inputs(b"#"), [Entry("", value=b"%d" % value) for value in values])
     assert link is None or not link.is_certain
+
+
+def test_field_that_inputs_share_is_no_id():
+    inputs = build_inputs(b'{"id": "A#", "unit": "EUR"}')
+
+    assert find_link(inputs, [Entry("", value=b"a total in EUR")]) is None
 
 
 @pytest.mark.parametrize(

@@ -11,11 +11,14 @@ from collections import Counter, defaultdict
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
+from mockcontroller.failure_points.delivery.model.binary_texts import resembles_code
 from mockcontroller.failure_points.delivery.model.fragments import (
     VALUE,
     FragmentPath,
     collect_plain_words,
     decode_text,
+    is_sized,
+    iter_candidates,
     iter_fragments,
     list_fragments,
 )
@@ -46,6 +49,8 @@ class Link(NamedTuple):
     """The plain words in the values of inputs and outputs. A record with another word may be an error message."""
     names_others: bool = False
     """Whether a record can also name an input from which it does not result, as a refund names its payment."""
+    max_fragment_count: int = 0
+    """The most fragments that an output record has. A record with more may be a merger of several usual ones."""
 
 
 class _Match(NamedTuple):
@@ -81,26 +86,37 @@ def find_link(inputs: Sequence[Input], outputs: Sequence[Entry]) -> Link | None:
         is_text = not all(_NUMBER.fullmatch(match.id) for match in candidates[link])
         # A fragment outside the compared text, such as a header, may rightly be absent from a retry.
         is_compared = all(match.id in sample[match.output_index].text for match in candidates[link])
-        return link.is_certain, len(origins), is_text, is_compared, link.output_path != ANYWHERE, _keeps_name(link)
+        # In a binary record, only a sized text is known to include no byte of another field. Such a text has no name,
+        # so its form must show whether it is the record's own id.
+        is_whole = is_compared and is_sized(link.input_path)
+        is_code = is_whole and all(resembles_code(match.id) for match in candidates[link])
+        is_distinctive = is_text or (is_whole and not _are_small_numbers(candidates[link]))
+        # An id of another length is more likely a text that one record has at the same place by chance.
+        has_one_length = is_whole and len({len(match.id) for match in candidates[link]}) == 1
+        id_rating = is_distinctive, is_compared, is_whole, is_code, has_one_length
+        place_rating = link.output_path != ANYWHERE, is_sized(link.output_path), _keeps_name(link)
+        return link.is_certain, len(origins), id_rating, place_rating
 
     best_rating = max(map(rate, candidates))
     best_links = [link for link in candidates if rate(link) == best_rating]
     pairings = {frozenset((match.output_index, match.origin) for match in candidates[link]) for link in best_links}
-    paths = list(dict.fromkeys(path for record in inputs[:_SAMPLE_SIZE] for path, _ in iter_fragments(record.entry)))
+    paths = list(dict.fromkeys(link.input_path for link in candidates))
 
     def rank(link: Link) -> tuple[object, ...]:
         # A record's own id usually comes before other unique fields, such as a name or a time.
-        position = paths.index(link.input_path) if link.input_path in paths else len(paths)
-        return len(link.input_path) + len(link.output_path), position, repr(link)
+        position = paths.index(link.input_path)
+        # A sized text has several places. The first is the one by its form, which also suits a longer id.
+        output_position = min(match.position for match in candidates[link]) if is_sized(link.output_path) else 0
+        return len(link.input_path) + len(link.output_path), position, output_position, repr(link)
 
     shortest = min(best_links, key=rank)
     entries = [*outputs, *(record.entry for record in inputs)]
     words = frozenset(word for entry in entries for word in collect_plain_words(decode_text(entry.value or b"")))
     names_others = _names_other_inputs(shortest, candidates[shortest], sample)
+    size = max(len(list(iter_fragments(output))) for output in sample)
     # Equally good links contradict each other if a record also names another input, such as its predecessor.
-    return shortest._replace(
-        is_certain=shortest.is_certain and len(pairings) == 1, words=words, names_others=names_others
-    )
+    is_certain = shortest.is_certain and len(pairings) == 1
+    return shortest._replace(is_certain=is_certain, words=words, names_others=names_others, max_fragment_count=size)
 
 
 def is_contradicted(link: Link, inputs: Sequence[Input], outputs: Sequence[Entry]) -> bool:
@@ -114,22 +130,24 @@ def is_contradicted(link: Link, inputs: Sequence[Input], outputs: Sequence[Entry
 
 
 def _collect_matches(inputs: Sequence[Input], outputs: Sequence[Entry]) -> dict[Link, set[_Match]]:
+    """Return the matches of each possible link, in the order in which the inputs have the matched fragments."""
     places: dict[str, dict[tuple[FragmentPath, int], int]] = defaultdict(dict)
-    for index, output in enumerate(outputs):
-        for position, (path, text) in enumerate(iter_fragments(output)):
+    for index, fragments in enumerate(iter_candidates(outputs)):
+        for position, (path, text) in enumerate(fragments):
             places[text].setdefault((path, index), position)
             if not may_occur_by_chance(text):
                 places[text].setdefault((ANYWHERE, index), position)
 
     origins: dict[tuple[FragmentPath, str], Input] = {}
     shared_fragments = set()
-    for record in inputs:
-        for path, text in iter_fragments(record.entry, _MAX_INPUT_WORDS):
+    entries = [record.entry for record in inputs]
+    for record, fragments in zip(inputs, iter_candidates(entries, _MAX_INPUT_WORDS), strict=True):
+        for path, text in fragments:
             if text in places and origins.setdefault((path, text), record).entry.value != record.entry.value:
                 shared_fragments.add((path, text))
 
     matches = defaultdict(set)
-    for input_path, text in origins.keys() - shared_fragments:
+    for input_path, text in [fragment for fragment in origins if fragment not in shared_fragments]:
         for (output_path, index), position in places[text].items():
             matches[Link(input_path, output_path)].add(_Match(index, position, text, origins[input_path, text]))
     return matches
@@ -153,7 +171,8 @@ def _is_plausible(matches: Collection[_Match], output_count: int, input_count: i
         return True
     # A match may be chance: a constant in the output may equal one input, and counts repeat the same few numbers.
     may_be_chance = origin_count == 1 or _are_small_numbers(matches)
-    return not may_be_chance and 2 * len({match.output_index for match in matches}) > output_count
+    # Half of the records suffice, since each item of a bulk request follows an action line.
+    return not may_be_chance and 2 * len({match.output_index for match in matches}) >= output_count
 
 
 def _is_certain(link: Link, matches: Collection[_Match], outputs: Sequence[Entry], input_count: int) -> bool:

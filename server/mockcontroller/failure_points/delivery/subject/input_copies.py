@@ -3,6 +3,9 @@
 A *round* has one copy of each record. Within a round, equal ids get the same new id, and equal keys get the same new
 key. So the two sides of a join still match, and a refund still names its payment. If an id is a plain number, a
 reference to it from another record is recognized only in the key, or in a field with a name such as ``payment_id``.
+
+A copy differs from its original only in its ids and its key. In a binary key, only a text or a plain integer is
+replaced, and the key stays as it is if neither has room for a new value.
 """
 
 from __future__ import annotations
@@ -14,18 +17,22 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import NamedTuple
 
+from mockcontroller.failure_points.delivery.model.binary_texts import MIN_ID_LENGTH, cuts_uuid, list_uuid_spans
 from mockcontroller.failure_points.delivery.model.copies import Copy
 from mockcontroller.failure_points.delivery.model.fragments import (
     KEY,
     VALUE,
     FragmentPath,
-    iter_fragments,
-    iter_texts,
+    find_binary_roots,
+    is_sized,
+    iter_candidates,
+    list_fields,
     list_fragments,
+    list_sized_texts,
 )
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import may_occur_by_chance
-from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource, is_binary
+from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource, is_small_integer
 
 MAX_COPIED_BYTES = 64 * 2**20
 """The limit on the total size of the copies, since a run keeps each input and each output in memory several times."""
@@ -38,7 +45,6 @@ _MIN_VARIETY = 1 / 2
 
 A field with fewer distinct values is more likely a category or a foreign key.
 """
-_MIN_BINARY_ID_LENGTH = 3
 _COUNTS_PER_INPUT = 2
 """New numeric ids start above this factor times the number of inputs, including the copies.
 
@@ -63,10 +69,26 @@ class _Span(NamedTuple):
     field: int
     start: int
     text: bytes
+    is_optional: bool = False
+    """Whether the text may stay if no unused one is left. That holds for a key that is not the record's id."""
 
     @property
     def end(self) -> int:
         return self.start + len(self.text)
+
+
+class _Original(NamedTuple):
+    """What is known about a record that gets copies."""
+
+    entry: Entry
+    fragments: list[_Fragment]
+    binary_roots: list[FragmentPath]
+    """The fields that are binary in the record's topic."""
+    sized_spans: dict[FragmentPath, _Span]
+
+    def is_binary_at(self, path: FragmentPath) -> bool:
+        """Return whether a path leads to a binary field, or into one."""
+        return path[:1] in self.binary_roots or path[:2] in self.binary_roots
 
 
 def copy_inputs(inputs: Sequence[Input], id_paths: Collection[FragmentPath], count: int) -> list[list[Copy]]:
@@ -98,16 +120,18 @@ class _Copier:
         if self.round_count * size > MAX_COPIED_BYTES:
             raise CopyError(f"{count:,} copies of the input would exceed {MAX_COPIED_BYTES // 2**20} MiB")
 
-        self._spans = _locate_ids(self._originals, id_paths)
+        known = _read_originals(inputs)
+        self._spans = _locate_ids({record: known[record] for record in self._originals}, id_paths)
         self._keeps_length: dict[bytes, bool] = {}
         # The ids of one field come one after another, so that consecutive numbers stay consecutive.
         numbered = [
             (number, record, span) for record, spans in self._spans.items() for number, span in enumerate(spans)
         ]
         for _, record, span in sorted(numbered, key=itemgetter(0)):
-            field = _list_fields(record.entry)[span.field] or b""
-            self._keeps_length[span.text] = self._keeps_length.get(span.text, False) or is_binary(field)
-        used = {_encode(text) for record in inputs for _, text in iter_fragments(record.entry)}
+            root, _ = list_fields(record.entry)[span.field]
+            self._keeps_length[span.text] = self._keeps_length.get(span.text, False) or known[record].is_binary_at(root)
+        self._required_ids = {span.text for _, _, span in numbered if not span.is_optional}
+        used = {_encode(text) for original in known.values() for _, text in original.fragments}
         self._source = IdSource(used, lowest_number=_COUNTS_PER_INPUT * (len(inputs) + count))
         self._input_ids = {path: _collect_ids(inputs, path) for path in id_paths}
 
@@ -132,25 +156,45 @@ class _Copier:
         for text, is_fixed in self._keeps_length.items():
             if is_fixed or not only_fixed:
                 new_id = self._source.take(text, keeps_length=is_fixed)
-                if new_id is None:
-                    raise CopyError(f"its binary records have too few unused ids or keys for {self._count:,} copies")
-                new_ids[text] = new_id
+                if new_id is None and text in self._required_ids:
+                    raise CopyError(f"its binary records have too few unused ids for {self._count:,} copies")
+                new_ids[text] = new_id or text
         return new_ids
 
 
-def _locate_ids(records: Sequence[Input], id_paths: Collection[FragmentPath]) -> dict[Input, list[_Span]]:
+def _read_originals(inputs: Sequence[Input]) -> dict[Input, _Original]:
+    originals = {}
+    for topic in dict.fromkeys(record.topic for record in inputs):
+        records = [record for record in inputs if record.topic == topic]
+        entries = [record.entry for record in records]
+        binary_roots = find_binary_roots(entries)
+        sized_texts = list_sized_texts(entries) if binary_roots else [[]] * len(entries)
+        for record, fragments, texts in zip(records, iter_candidates(entries), sized_texts, strict=True):
+            roots = [root for root, _ in list_fields(record.entry)]
+            spans = {path: _Span(roots.index(path[:-1]), sized.start, _encode(sized.text)) for path, sized in texts}
+            originals[record] = _Original(record.entry, list(fragments), binary_roots, spans)
+    return originals
+
+
+def _locate_ids(originals: Mapping[Input, _Original], id_paths: Collection[FragmentPath]) -> dict[Input, list[_Span]]:
     """Return the spans to replace in each record: its own ids, the ids of other records that it names, and its key."""
-    distinct_fragments = {fragment for record in records for fragment in iter_fragments(record.entry)}
-    variety = {path: number / len(records) for path, number in Counter(path for path, _ in distinct_fragments).items()}
-    own_ids = {record: _choose_ids(record.entry, id_paths, variety) for record in records}
+    distinct_fragments = {fragment for original in originals.values() for fragment in original.fragments}
+    text_counts = Counter(path for path, _ in distinct_fragments)
+    variety = {path: number / len(originals) for path, number in text_counts.items()}
+    own_ids = {record: _choose_ids(original, id_paths, variety) for record, original in originals.items()}
     distinctive_ids = {text for ids in own_ids.values() for _, text in ids if not may_occur_by_chance(text)}
+    binary_keys = {original.entry.key for original in originals.values() if original.is_binary_at(KEY)} - {None}
+    key_paths = {path for path, number in text_counts.items() if path[:1] == KEY and number >= len(binary_keys)}
 
     located = {}
     for record, ids in own_ids.items():
+        original = originals[record]
         entry = record.entry
         spans: list[_Span] = []
-        for path, text in {*ids, *(fragment for fragment in iter_fragments(entry) if fragment[1] in distinctive_ids)}:
-            if text in distinctive_ids and not text.isdigit():
+        for path, text in {*ids, *(fragment for fragment in original.fragments if fragment[1] in distinctive_ids)}:
+            if path in original.sized_spans:
+                spans.append(original.sized_spans[path])
+            elif text in distinctive_ids and not text.isdigit():
                 spans += _find_spans(entry, text)
             elif (path, text) in ids or _has_id_name(path):
                 # A number may also be an amount or a year, so it is replaced only at the place of an id.
@@ -158,13 +202,24 @@ def _locate_ids(records: Sequence[Input], id_paths: Collection[FragmentPath]) ->
             elif path[:1] == KEY:
                 spans += [span for span in _find_spans(entry, text) if span.field == 0]
         if entry.key and not any(span.field == 0 for span in spans):
-            spans.append(_Span(0, 0, entry.key))
+            spans += [span._replace(is_optional=True) for span in _locate_key(original, key_paths)]
         located[record] = _remove_overlaps(spans)
     return located
 
 
+def _locate_key(original: _Original, key_paths: Collection[FragmentPath]) -> list[_Span]:
+    """Return the span to replace in a key that has no id of a record, or no span if the key must stay.
+
+    A binary key must be a plain integer, or have a text at one of ``key_paths``, which tell all keys apart.
+    """
+    key = original.entry.key or b""
+    if not original.is_binary_at(KEY) or is_small_integer(key):
+        return [_Span(0, 0, key)]
+    return [span for path, span in original.sized_spans.items() if path in key_paths][:1]
+
+
 def _choose_ids(
-    entry: Entry, id_paths: Collection[FragmentPath], variety: Mapping[FragmentPath, float]
+    original: _Original, id_paths: Collection[FragmentPath], variety: Mapping[FragmentPath, float]
 ) -> set[_Fragment]:
     """Return the ids of a record: its fragments at ``id_paths``, and the field that a service probably uses as the id.
 
@@ -178,11 +233,11 @@ def _choose_ids(
         is_varied = variety[path] >= _MIN_VARIETY
         return is_varied, _has_id_name(path), not _is_time(text), variety[path], _is_code(text)
 
-    fields = _list_plain_fragments(entry)
+    fields = _list_plain_fragments(original, variety)
     ids: set[_Fragment] = set()
     for id_path in id_paths:
         inner_fields = [(path, text) for path, text in fields if path[: len(id_path)] == id_path != path]
-        linked = [(id_path, text) for text in list_fragments(entry, id_path)]
+        linked = [(path, text) for path, text in original.fragments if path == id_path]
         is_document = bool(inner_fields) and not all(_TIME.fullmatch(text) for _, text in linked)
         ids.update([max(inner_fields, key=rate)] if is_document else linked)
 
@@ -199,14 +254,18 @@ def _choose_ids(
     return ids.union(own_ids[:1])
 
 
-def _list_plain_fragments(entry: Entry) -> list[_Fragment]:
+def _list_plain_fragments(original: _Original, variety: Mapping[FragmentPath, float]) -> list[_Fragment]:
     """Return the fragments of a record that may be an id.
 
-    If a fragment such as ``ORD-17`` is returned, the words inside it are not. A short word in binary data is left out
-    too, since its bytes more likely belong to a number.
+    If a fragment such as ``ORD-17`` is returned, the words inside it are not.
     """
-    binary_roots = {root for root, text in iter_texts(entry) if is_binary(_encode(text))}
-    fragments = [(path, text) for path, text in iter_fragments(entry) if _PLAIN_ID.fullmatch(text)]
+    fragments = [(path, text) for path, text in original.fragments if _PLAIN_ID.fullmatch(text)]
+    for root in original.binary_roots:
+        inner = [(path, text) for path, text in fragments if path[: len(root)] == root != path]
+        varied = [(path, text) for path, text in inner if variety[path] >= _MIN_VARIETY and len(text) >= MIN_ID_LENGTH]
+        # A word in binary data may include bytes of other fields, so it is the second choice.
+        sized = [(path, text) for path, text in varied if is_sized(path)]
+        fragments = [fragment for fragment in fragments if fragment[0][: len(root)] != root] + (sized or varied)
     paths = {path for path, _ in fragments}
     joined_words = {
         (path[:-2], word) for path, text in fragments if "-" in path[-2:-1] for word in re.split("[-_]", text)
@@ -215,12 +274,11 @@ def _list_plain_fragments(entry: Entry) -> list[_Fragment]:
         (path, text)
         for path, text in fragments
         if not any(path[:length] in paths for length in range(len(path))) and (path[:-1], text) not in joined_words
-        if len(text) >= _MIN_BINARY_ID_LENGTH or binary_roots.isdisjoint([path[:1], path[:2]])
     ]
 
 
 def _has_id_name(path: FragmentPath) -> bool:
-    return _ID_NAME.search(str(path[-1])) is not None
+    return isinstance(name := path[-1], str) and _ID_NAME.search(name) is not None
 
 
 def _is_time(text: str) -> bool:
@@ -239,17 +297,21 @@ def _is_serial(text: str) -> bool:
 def _find_spans(entry: Entry, text: str) -> Iterator[_Span]:
     """Yield each occurrence of a text in a record.
 
-    An occurrence inside a longer word is skipped. So is one inside a date or a time, which must stay valid.
+    An occurrence inside a longer word is skipped. So is one inside a date, a time or a UUID, which must stay valid.
     """
     data = _encode(text)
     for index, field in enumerate(_list_fields(entry)):
         content = field or b""
-        times = [] if _is_time(text) else [range(*time.span()) for time in _TIME.finditer(content.decode("latin-1"))]
         start = content.find(data)
+        if start < 0:
+            continue
+        times = [] if _is_time(text) else [range(*time.span()) for time in _TIME.finditer(content.decode("latin-1"))]
+        uuids = list_uuid_spans(content)
         while start >= 0:
             end = start + len(data)
             is_word = not content[start - 1 : start].isalnum() and not content[end : end + 1].isalnum()
-            if is_word and not any(start in time for time in times):
+            is_whole = (start, end) in uuids or (is_word and not cuts_uuid(start, end, uuids))
+            if is_whole and not any(start in time for time in times):
                 yield _Span(index, start, data)
             start = content.find(data, start + 1)
 

@@ -6,12 +6,14 @@ import math
 import re
 from collections.abc import Iterator, Sequence
 from fractions import Fraction
-from itertools import count, cycle, pairwise
+from itertools import chain, count, cycle, pairwise
 
 from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, PARTS_BEFORE_POINT
-from mockcontroller.failure_points.delivery.model.fragments import decode_text
+from mockcontroller.failure_points.delivery.model.binary_texts import rank_sized_texts
+from mockcontroller.failure_points.delivery.model.fragments import is_binary_column
 from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
 from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
+from mockcontroller.failure_points.delivery.subject.similar_ids import IdSource
 
 Parts = list[list[InputRecord]]
 """The records of one partition, in `PART_COUNT` parts."""
@@ -70,14 +72,28 @@ def _iter_unused_keys(model: bytes, records: Sequence[InputRecord]) -> Iterator[
     """
     used = {record.key for record in records}
     used.update(word for record in records for word in re.findall(rb"[\w-]+", record.value or b""))
-    return (key for key in _iter_similar_keys(model) if key not in used)
+    keys = [record.key for record in records if record.key]
+    binary_keys = _iter_binary_keys(keys, records) if keys and is_binary_column(keys) else ()
+    return (key for key in chain(binary_keys, _iter_similar_keys(model)) if key not in used)
+
+
+def _iter_binary_keys(keys: Sequence[bytes], records: Sequence[InputRecord]) -> Iterator[bytes]:
+    """Yield keys that differ from one of these binary keys only in a text, in a plain integer, or in the last byte.
+
+    The longest key is the model. Protobuf omits a field that is 0, so a shorter key may end with Confluent's framing.
+    """
+    model, ranked = max(zip(keys, rank_sized_texts(keys), strict=True), key=lambda pair: len(pair[0]))
+    start, old_id = (ranked[0][1].start, ranked[0][1].text.encode()) if ranked else (0, model)
+    source = IdSource(keys, lowest_number=0)
+    while new_id := source.take(old_id, keeps_length=True):
+        if not any(new_id in (record.value or b"") for record in records):
+            yield model[:start] + new_id + model[start + len(old_id) :]
+    # A byte of 128 or more would be invalid at the end of a string or a varint.
+    yield from (model[:-1] + bytes([last]) for last in reversed(range(127)))
 
 
 def _iter_similar_keys(model: bytes) -> Iterator[bytes]:
-    """Yield keys that have the same form as ``model``, so that the service can decode them."""
-    if not decode_text(model).isprintable():
-        # A byte of 128 or more would be invalid at the end of a string or a varint.
-        yield from (model[:-1] + bytes([last]) for last in reversed(range(127)))
+    """Yield keys that have the same form as the text ``model``, so that the service can decode them."""
     match = _LAST_NUMBER.fullmatch(model)
     prefix, digits, suffix = (model, b"0", b"") if match is None else match.groups()
     yield from (prefix + str(number).encode().zfill(len(digits)) + suffix for number in count(1))

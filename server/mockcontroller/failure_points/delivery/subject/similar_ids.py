@@ -10,36 +10,32 @@ from datetime import date
 from itertools import chain, count
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.fragments import decode_text, parse_json
+from mockcontroller.failure_points.delivery.model.fragments import is_binary
 
 _DIGITS = string.digits.encode()
 _LOWERCASE = string.ascii_lowercase.encode()
 _UPPERCASE = string.ascii_uppercase.encode()
-_LOW_BYTES = bytes(range(128))
-"""The bytes that may vary in a binary id. A byte above 127 would be invalid at the end of a string or a varint."""
+_BYTES = bytes(range(256))
 
 _DATE = re.compile(rb"[12][0-9]{3}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12][0-9]|3[01])")
 _NUMBER = re.compile(rb"[0-9]+")
 _DECIMAL = re.compile(rb"-?[0-9]+\.[0-9]+")
 _LETTER = re.compile(rb"[A-Za-z]")
-_WORD_IN_BINARY = re.compile(rb"[0-9A-Za-z]{3,}")
-"""Matches a word of at least three characters. A shorter word in binary data more likely belongs to a number."""
+_SMALL_INTEGER = re.compile(rb"(?:\0|\0{5})...", re.DOTALL)
+_LONG_WORD = re.compile(rb"[0-9A-Za-z]{24}")
+"""Matches an id such as a ULID, which is like a hash even if it has few groups of digits."""
 _MIN_NUMBERS_OF_HASH = 3
 """An id with at least this many groups of digits is taken for a UUID or a hash, in which no group may get longer."""
 _MAX_VARIED = 18
 _VARIED_BYTES = 3
 
 
-def is_binary(data: bytes) -> bool:
-    """Return whether a key or a value is binary data instead of text.
+def is_small_integer(data: bytes) -> bool:
+    """Return whether data is a number below 2**24, as Kafka's serializers write an integer or a long.
 
-    An id in binary data must keep its length, since the data may have a length prefix that would become invalid.
+    Confluent's framing begins with a zero too, but no schema has the id 0.
     """
-    text = decode_text(data)
-    # Whitespace counts as text, except at the start: there, a line feed is the length of an Avro string or the tag of a
-    # Protobuf field.
-    is_text = (text[:1] + "".join(text[1:].split())).isprintable()
-    return not is_text and parse_json(text) is None
+    return _SMALL_INTEGER.fullmatch(data) is not None
 
 
 class _Counter(NamedTuple):
@@ -59,6 +55,8 @@ class _Counter(NamedTuple):
         """
         if not keeps_length:
             return map(self._spell, count(start + 1))
+        if not self.alphabets:
+            return iter(())
         capacity = math.prod(map(len, self.alphabets))
         # A leading zero would make a number invalid.
         lowest = capacity // len(self.alphabets[0])
@@ -105,9 +103,12 @@ class IdSource:
         self._ids_by_form: dict[tuple[_Counter | _Day, bool], Iterator[bytes]] = {}
 
     def take(self, model: bytes, *, keeps_length: bool) -> bytes | None:
-        """Return a new id with the form of ``model``, or ``None`` if no unused id of the required length is left."""
+        """Return a new id with the form of ``model``, or ``None`` if no unused id of the required length is left.
+
+        An id in binary data must keep its length, since the data may have a length prefix that would become invalid.
+        """
         if (model, keeps_length) not in self._ids_by_model:
-            form, start = _read_form(model)
+            form, start = _read_form(model, keeps_length=keeps_length)
             if model.isdigit():
                 start = max(start, self._lowest_number)
             # All models of one form share a sequence of new ids. With a sequence for each model, each sequence would
@@ -120,13 +121,13 @@ class IdSource:
         return new_id
 
 
-def _read_form(model: bytes) -> tuple[_Counter | _Day, int]:
+def _read_form(model: bytes, *, keeps_length: bool) -> tuple[_Counter | _Day, int]:
     """Return the pattern of an id, and the position of that id in the sequence that the pattern generates."""
-    if match := _DATE.search(model):
+    if not is_binary(model) and (match := _DATE.search(model)):
         year, month, day = map(int, match[0].split(b"-"))
         return _Day(model[: match.start()], model[match.end() :]), date(year, month, 1).toordinal() + day - 1
-    alphabets = _choose_alphabets(model)
-    if not alphabets:
+    alphabets = _choose_alphabets(model, keeps_length=keeps_length)
+    if not alphabets and not keeps_length:
         return _Counter((model, b""), (_DIGITS,)), 0
     indexes = list(alphabets)[-_MAX_VARIED:]
     number = 0
@@ -136,20 +137,17 @@ def _read_form(model: bytes) -> tuple[_Counter | _Day, int]:
     return _Counter(tuple(pieces), tuple(alphabets[index] for index in indexes)), number
 
 
-def _choose_alphabets(model: bytes) -> dict[int, bytes]:
+def _choose_alphabets(model: bytes, *, keeps_length: bool) -> dict[int, bytes]:
     """Return the index of each character that may vary in an id, with the characters that are allowed at that index."""
-    start, end = 0, len(model)
     if is_binary(model):
-        words = list(_WORD_IN_BINARY.finditer(model))
-        if not words:
-            return dict.fromkeys(range(end)[-_VARIED_BYTES:], _LOW_BYTES)
-        start, end = words[-1].span()
-    elif _DECIMAL.fullmatch(model):
-        # Further digits after the point would be rounded away.
-        end = model.index(b".")
-    numbers = list(_NUMBER.finditer(model, start, end))
+        # In any other binary data, a byte may be a length, a tag or a part of a schema's id.
+        return dict.fromkeys(range(len(model))[-_VARIED_BYTES:], _BYTES) if is_small_integer(model) else {}
+    # Further digits after the point would be rounded away.
+    end = model.index(b".") if _DECIMAL.fullmatch(model) else len(model)
+    numbers = list(_NUMBER.finditer(model, 0, end))
     if numbers:
-        varied = numbers if len(numbers) >= _MIN_NUMBERS_OF_HASH else numbers[-1:]
+        is_hash = len(numbers) >= _MIN_NUMBERS_OF_HASH or _LONG_WORD.search(model) is not None
+        varied = numbers if is_hash or keeps_length else numbers[-1:]
         return {index: _DIGITS for number in varied for index in range(*number.span())}
-    letters = _LETTER.finditer(model, start, end)
+    letters = _LETTER.finditer(model)
     return {letter.start(): _LOWERCASE if letter[0].islower() else _UPPERCASE for letter in letters}

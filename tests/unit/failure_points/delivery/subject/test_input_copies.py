@@ -8,12 +8,14 @@ from datetime import datetime
 import pytest
 
 from kafkaproto.records import Header
-from mockcontroller.failure_points.delivery.model.fragments import KEY, VALUE
+from mockcontroller.failure_points.delivery.model.fragments import KEY, VALUE, list_fragments
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
 from mockcontroller.failure_points.delivery.model.links import find_link
 from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs, copy_inputs
 
 ID = ("value", "id")
+FRAMING = b"\0\0\0\0\x01"
+"""What Confluent's serializers write before a record with the schema 1."""
 
 
 def build_inputs(values, keys=None, topic="orders"):
@@ -37,6 +39,7 @@ def list_copies(inputs, path, count=1500):
         ([f"ORD-2026-{number:04}" for number in range(1, 21)], r"ORD-2026-\d{4}"),
         ([f"user{number}@example.com" for number in range(1, 21)], r"user\d+@example\.com"),
         ([str(uuid.uuid5(uuid.NAMESPACE_DNS, str(n))) for n in range(20)], r"\w{8}-\w{4}-5\w{3}-[89ab]\w{3}-\w{12}"),
+        ([f"01JHXKGJBFVCYCESABCDEF{letter}MN9" for letter in "ABCDEFGHJK"], r"[0-7]\w{25}"),
         (["alice", "bob", "Carol", "dave"], "[A-Za-z]{3,5}"),
         (["甲", "乙"], r"[甲乙]\d+"),
         ([number / 4 for number in range(41, 61) if number % 4], r"\d+\.\d\d?"),
@@ -114,6 +117,7 @@ def test_binary_record_keeps_its_length_and_its_other_bytes(template, path):
         (lambda n: {"id": 1000 + n, "customer_id": n % 4, "name": f"name{chr(97 + n)}"}, {"id", "name"}),
         (lambda n: {"id": n, "amount": 3}, {"id"}),
         (lambda n: {"buyer": f"buyer{chr(97 + n)}", "order": f"A{7000 + n}"}, {"order", "buyer"}),
+        (lambda n: {"buyer": f"buyer{chr(97 + n)}", "order": 7000 + n}, {"order", "buyer"}),
         (lambda n: {"id": 2010 + n, "amount": 2010, "day": "2024-03-01"}, {"id"}),
     ],
 )
@@ -125,6 +129,96 @@ def test_own_id_and_the_linked_field_are_replaced_and_no_other(build_order, new_
 
     pairs = [[json.loads(record.entry.value) for record in copy] for copy in copies]
     assert {name for new, old in pairs for name in new if new[name] != old[name]} == new_names
+
+
+def copy_by_link(inputs, outputs):
+    """Return the link from the inputs to these output values, and 1,500 copies that are made by that link."""
+    link = find_link(inputs, [Entry(text, value=text.encode()) for text in outputs])
+    assert link.is_certain
+    return link, list_copies(inputs, link.input_path)
+
+
+@pytest.mark.parametrize(
+    ("ids", "form"),
+    [
+        ([str(uuid.uuid5(uuid.NAMESPACE_DNS, str(n))) for n in range(20)], r"\w{8}-\w{4}-5\w{3}-[89ab]\w{3}-\w{12}"),
+        ([f"01JHX9K6GJBFV47CYCESTW{n:02}AB" for n in range(20)], "01[0-9A-Z]{24}"),
+        ([uuid.uuid5(uuid.NAMESPACE_DNS, str(n)).hex[:24] for n in range(20)], "[0-9a-f]{24}"),
+    ],
+    ids=["UUID", "ULID", "hexadecimal"],
+)
+@pytest.mark.parametrize("framing", [b"", FRAMING])
+def test_whole_avro_string_is_the_id_although_its_length_is_a_letter_or_a_digit(ids, form, framing):
+    prefix = framing + bytes([2 * len(ids[0])])
+    inputs = build_inputs([prefix + each.encode() for each in ids])
+
+    link, copies = copy_by_link(inputs, [json.dumps({"order": each}) for each in ids])
+
+    assert [list_fragments(record.entry, link.input_path) for record in inputs] == [[each] for each in ids]
+    new_ids = {entry.value.removeprefix(prefix).decode() for entry in copies}
+    assert len({each for each in new_ids if re.fullmatch(form, each)}.difference(ids)) == 1500
+
+
+@pytest.mark.parametrize(
+    "rest", [b"\x0ca@b.de\xfa\x01", b"2alice.johnson@example.com\xfa\x01", b"B\x0ca@b.de"], ids=repr
+)
+def test_id_in_avro_is_replaced_whatever_byte_follows_it(rest):
+    ids = [f"ORD-{number}" for number in range(10001, 10021)]
+    inputs = build_inputs([FRAMING + b"\x12" + each.encode() + rest for each in ids], [each.encode() for each in ids])
+
+    _, copies = copy_by_link(inputs, ids)
+
+    assert [entry.value for entry in copies] == [FRAMING + b"\x12" + entry.key + rest for entry in copies]
+    assert [entry.key for entry in copies] == [b"ORD-%d" % number for number in range(10021, 11521)]
+
+
+def test_text_that_spans_two_fields_by_chance_is_no_id():
+    # The length of EUR in Avro is that of EUR2aa in Protobuf.
+    emails = [b"2%s.johnson@example.com" % (bytes([97 + number]) * 5) for number in range(20)]
+    starts = [FRAMING + b"\x06EUR" + email + b"\x12" for email in emails]
+    inputs = build_inputs([start + b"ORD-%d" % (10001 + number) for number, start in enumerate(starts)])
+    link = find_link(inputs, [Entry(repr(record.entry.value), value=record.entry.value) for record in inputs])
+
+    values = [entry.value for entry in list_copies(inputs, link.input_path, count=20)]
+
+    assert values == [start + b"ORD-%d" % (10021 + number) for number, start in enumerate(starts)]
+
+
+@pytest.mark.parametrize(
+    "build_key",
+    [
+        pytest.param(lambda n: FRAMING + bytes([2 * n]), id="Avro"),
+        pytest.param(lambda n: bytes([2 * n]), id="Avro without framing"),
+        pytest.param(lambda n: FRAMING + b"\0\x08" + bytes([n]), id="Protobuf"),
+        pytest.param(lambda n: FRAMING + b"\x08acme" + bytes([2 * n]), id="text that all keys share"),
+    ],
+)
+def test_binary_key_without_room_for_a_new_id_is_kept(build_key):
+    keys = list(map(build_key, range(1, 21)))
+    inputs = build_inputs([FRAMING + b"\x12ORD-%d" % number for number in range(10001, 10021)], keys)
+
+    _, copies = copy_by_link(inputs, [f"ORD-{number}" for number in range(10001, 10021)])
+
+    assert [entry.key for entry in copies] == keys * 75
+    assert len({entry.value for entry in copies}) == 1500
+
+
+def test_binary_key_is_kept_once_its_text_has_run_out_of_new_values():
+    keys = [FRAMING + b"\x06C%d" % number for number in range(10, 30)]
+    inputs = build_inputs([b"A%d" % number for number in range(7001, 7021)], keys)
+
+    new_keys = [entry.key for entry in list_copies(inputs, VALUE)]
+
+    assert new_keys[:20] == [FRAMING + b"\x06C%d" % number for number in range(30, 50)]
+    assert new_keys[-20:] == keys
+
+
+def test_group_of_a_uuid_that_equals_the_id_is_not_replaced():
+    trace = "550e8400-a701-4123-a716-446655440000"
+
+    copies = list_copies(build_orders(["a701", "a716"], trace=trace), ID, count=2)
+
+    assert [json.loads(entry.value) for entry in copies] == [{"trace": trace, "id": each} for each in ("a702", "a703")]
 
 
 def test_text_of_several_lines_is_not_binary():
@@ -143,6 +237,7 @@ def test_last_round_is_complete():
     ("inputs", "path", "message"),
     [
         (build_inputs([b"\x06A%d" % number for number in range(10, 30)]), VALUE, "too few unused ids"),
+        (build_inputs([FRAMING + bytes([2 * number]) for number in range(20)]), VALUE, "too few unused ids"),
         (build_orders(["A7001", "A7002"], text="x" * 50_000), ID, "would exceed 64 MiB"),
         (build_orders(["é7001", "é7002"]), ID, "cannot be replaced"),
         (build_orders(["2026-01-31T10:00:01Z", "2026-01-31T10:00:02Z"]), (*ID, 4), "cannot be replaced"),

@@ -38,6 +38,9 @@ def test_input_that_is_sorted_by_partition_is_divided_in_each():
         ([b'{"id":1}', b'{"id":2}'] * 2, rb'\{"id":[34]\}'),
         ([b"alice", b"bob"] * 2, rb"alice\d"),
         ([number.to_bytes(4) for number in range(4)], rb"\0\0\0[^\0-\3]"),
+        ([b"\0\0\0\0\x31" + bytes([2 * number]) for number in range(4)], rb"\0\0\0\0\x31[\x08-\x7f]"),
+        ([b"\0\0\0\0\x01\0" + field for field in (b"", b"\x08\x01")] * 2, rb"\0\0\0\0\x01\0\x08[\x02-\x7f]"),
+        ([b"\0\0\0\0\x01\x0aA700%d\0" % number for number in range(4)], rb"\0\0\0\0\x01\x0aA700[45]\0"),
         ([None] * 4, rb"\d"),
     ],
 )
