@@ -1,7 +1,7 @@
 """Checks that the default cases of ``every-fault --real-brokers`` find released defects of three client libraries.
 
-Each program runs with a release that has the defect, and with a present one. This fails if a defect is not found, or if
-any other case is wrong.
+Each program runs with a release that has the defect, and with a present one. This fails if a defect is not found, if
+any other case is wrong, or if a risk fails the trial of a present release.
 """
 
 from __future__ import annotations
@@ -19,6 +19,7 @@ from tests.clients.applications import FRANZ_GO, SARAMA, Application, Library, i
 from tests.clients.delivery import run_every_fault
 from tests.clients.delivery_page import format_case
 from tests.clients.installation import read_pinned_version
+from tests.clients.risks import describe_failing_risks, list_failing_risks
 from tests.clients.selection import parse_selection
 
 _GO_MANIFEST = "go/defects.mod"
@@ -89,6 +90,8 @@ def list_surprises(defect: Defect, application: Application, report: dict[str, A
     has_triggered = has_run and all(case["delivery"]["triggered"] for case in revealing_cases)
     if not has_defect and not has_triggered:
         yield f"{defect.revealing_cases} did not trigger, so the pass says nothing about the defect"
+    if not has_defect:
+        yield from describe_failing_risks(list_failing_risks(report))
 
     outcomes = defect.outcomes if has_defect else {}
     for case in report["cases"]:

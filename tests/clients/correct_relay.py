@@ -1,4 +1,4 @@
-"""Runs all default cases of ``every-fault --real-brokers`` on a correct relay, and fails if any case is wrong.
+"""Runs all default cases of ``every-fault --real-brokers`` on a correct relay, and fails unless the relay passes.
 
 The plain and the transactional relay run three times each, the last time on a busy machine.
 Then each defect of a situation gets all default cases, of which only the expected ones may find it.
@@ -79,7 +79,7 @@ def check_run(run: Run) -> Iterator[str]:
     print(f"{run.name}: {totals}, in {report.seconds:.0f} s", flush=True)
     finding_cases = {result.name for result in report.wrong}
     if run.defect is None:
-        is_expected = not finding_cases
+        is_expected = not finding_cases and not report.failing_risks
     else:
         finding_cases.update(case for risk in report.risks if risk.code == run.defect.risk for case in risk.cases)
         print(f"{run.name}: found by {', '.join(sorted(finding_cases)) or 'no case'}", flush=True)

@@ -18,6 +18,7 @@ from typing import Any
 from scripts.long_forms.parts import run_part
 from tests.clients.applications import APPLICATIONS, Application, install_applications
 from tests.clients.delivery_page import TIMEOUT_S, Trial, format_case, update_page
+from tests.clients.risks import describe_failing_risks, list_failing_risks
 from tests.clients.selection import parse_selection
 
 MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
@@ -78,12 +79,19 @@ def run_trial(application: Application, directory: Path) -> Trial:
     if wrong_names:
         options = ("--faults", ",".join(wrong_names), "--repeat", str(REPEATS))
         repeated_cases = run_every_fault(application, directory, *options)["cases"]
-    return Trial(application.name, report["cases"], repeated_cases, report["warnings"], seconds)
+    return Trial(
+        application.name, report["cases"], repeated_cases, report["warnings"], list_failing_risks(report), seconds
+    )
 
 
 def list_surprises(trial: Trial) -> Iterator[str]:
-    """Yield a line if the full run or the repetition lacks an expected outcome, or has another one."""
+    """Yield a line if the full run or the repetition lacks an expected outcome, or has another one.
+
+    A correct application also gets a line for each failing risk.
+    """
     expected = EXPECTED_OUTCOMES.get(trial.name, set())
+    if not expected:
+        yield from (f"{trial.name}: {line}" for line in describe_failing_risks(trial.failing_risks))
     for label, cases in (("the full run", trial.cases), ("the repetition", trial.repeated_cases)):
         actual = {case["outcome"] for case in cases if not case["right"] and not _is_known_race(trial, case)}
         if actual != expected:

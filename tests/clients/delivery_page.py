@@ -12,6 +12,7 @@ from typing import Any, NamedTuple
 from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
 from scripts.pages import render_table
 from tests.clients.applications import APPLICATIONS, Application
+from tests.clients.risks import format_failing_risks
 from tests.clients.tables import replace_generated_text
 
 PAGE_PATH = Path(__file__).parents[2] / "docs/reference/delivery.md"
@@ -40,6 +41,8 @@ class Trial(NamedTuple):
     cases: Sequence[dict[str, Any]]
     repeated_cases: Sequence[dict[str, Any]]
     warnings: Sequence[str]
+    failing_risks: Sequence[str]
+    """The codes of the risks that fail the full run."""
     seconds: float
     """The time of the full run."""
 
@@ -62,7 +65,8 @@ def _name(application: Application) -> tuple[str, str]:
 
 def _format_summary(application: Application, trial: Trial) -> Sequence[str]:
     wrong_cases = [case for case in trial.cases if not case["right"]]
-    verdict = ", ".join(sorted({f"**{case['outcome']}**" for case in wrong_cases}))
+    outcomes = sorted({f"**{case['outcome']}**" for case in wrong_cases})
+    verdict = ", ".join(outcomes) or format_failing_risks(trial.failing_risks)
     if not verdict:
         repeats_input = application.kind == "relay" and any(case["outcome"] == "duplicated" for case in trial.cases)
         verdict = "at least once" if repeats_input else "ok"

@@ -6,7 +6,7 @@ The further arguments are the consumer's settings.
 import sys
 import time
 
-from confluent_kafka import Consumer, KafkaError
+from confluent_kafka import Consumer, KafkaError, KafkaException
 
 servers, topic, group, *entries = sys.argv[1:]
 settings = {"auto.offset.reset": "earliest", "enable.auto.commit": False, "enable.partition.eof": True}
@@ -21,4 +21,6 @@ while unfinished:
         consumer.commit(record, asynchronous=False)
     elif record.error().code() == KafkaError._PARTITION_EOF:
         unfinished.discard(record.partition())
+    else:
+        raise KafkaException(record.error())
 consumer.close()

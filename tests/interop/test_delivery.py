@@ -17,7 +17,13 @@ from mockcontroller import every_fault
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.installation import install_python_packages
-from tests.interop.delivery_commands import CLIENT_PROGRAMS, TRANSACTIONAL_RELAY, list_verdicts
+from tests.interop.delivery_commands import (
+    CLIENT_PROGRAMS,
+    TRANSACTIONAL_RELAY,
+    find_warning,
+    list_verdicts,
+    write_orders,
+)
 from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.docs.console import ROOT, Session, parse_steps
 from tests.unit.docs.pages import Reader, find_files
@@ -106,9 +112,19 @@ def test_lines_of_a_crashed_consumer_are_judged_together(tmp_path, setting):
     assert list(list_verdicts(report).values()) == ["duplicated", "ok"], report
 
 
-def test_output_that_varies_is_rejected_with_a_remedy():
+def test_output_that_varies_is_judged_by_its_ids(tmp_path):
+    report = every_fault(CONSUMER, real_brokers=1, input=write_orders(tmp_path), faults="crash@OffsetCommit#3")
+
+    assert list(list_verdicts(report).values()) == ["duplicated", "ok"], report
+    assert "the other text was not compared" in find_warning(report, "differ in the lines")
+    assert [risk.code for risk in report.failing_risks] == ["printed-lines"]
+
+
+def test_output_that_varies_without_ids_is_rejected_with_a_remedy(tmp_path):
+    (tmp_path / "orders.txt").write_text("pear\n" * 3)
+
     with pytest.raises(BaselineFailedError, match=r"(?s)two runs had different output.*--compare-pattern"):
-        every_fault(CONSUMER, real_brokers=1)
+        every_fault(CONSUMER, real_brokers=1, input=tmp_path / "orders.txt", faults="crash@OffsetCommit#3")
 
 
 def test_restarts_are_bounded_and_a_hang_runs_once():

@@ -36,11 +36,12 @@ def test_loss_in_a_topic_beside_the_output_is_wrong():
     assert "not judged: topic invoices" in report.coverage_lines
 
 
-def test_banner_as_the_only_output_gets_a_warning(tmp_path):
+def test_banner_as_the_only_output_does_not_pass(tmp_path):
     consumer = build_command("file_consumer.py", "{input_topic}", "{group}", str(tmp_path / "rows"))
 
     report = every_fault(consumer, real_brokers=1, faults="crash=after@OffsetCommit#1")
 
+    assert [risk.code for risk in report.failing_risks] == ["default-input", "printed-lines"], report
     assert "a file or a database" in find_warning(report, "1 line for 20 input records")
     assert "a run without faults had 20 input records, 20 fetched; 1 printed line" in report.coverage_lines
 

@@ -72,20 +72,20 @@ def test_uncommitted_records_are_not_lost(tmp_path):
 
 
 def test_input_without_output_is_named_and_fails_on_request():
-    options = [*SERVICE_FLAGS, "--faults", RETRIED_WRITE, "--fail-on", "no-output"]
+    options = [*SERVICE_FLAGS, "--output-topic", "invoices", "--faults", RETRIED_WRITE, "--fail-on", "no-output"]
     process = run_every_fault(*options, "--", *INVOICING, "without-17")
 
     assert "1 input: '17' (orders-0 offset 8, key '17'); no case can show" in process.stdout
-    assert process.stdout.endswith("none wrong, 2 risks (1 of --fail-on)\n")
+    assert process.stdout.endswith("none wrong, 1 risk (1 failing)\n")
     assert process.returncode == 1
 
 
-def test_pass_on_the_default_input_says_so():
+def test_service_that_rejects_the_default_input_does_not_pass():
     options = [*SERVICE_FLAGS, "--faults", RETRIED_WRITE, "--format", "json"]
     process = run_every_fault(*options, "--", *INVOICING, "validating")
 
     (risk,) = json.loads(process.stdout)["risks"]
-    assert (risk["code"], process.returncode) == ("default-input", 0)
+    assert (risk["code"], process.returncode) == ("default-input", 1)
     assert "the numbers 1 to 20" in risk["message"]
 
 

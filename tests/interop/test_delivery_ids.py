@@ -48,12 +48,7 @@ def test_failed_batch_may_be_sent_again_in_parts(tmp_path):
 
 
 def test_loss_in_the_control_is_a_risk_that_names_its_inputs(tmp_path):
-    options = {
-        "input": write_orders(tmp_path),
-        "faults": f"{RETRIED_WRITE},gaps",
-        "fail_on": ["all"],
-        **SERVICE_OPTIONS,
-    }
+    options = {"input": write_orders(tmp_path), "faults": f"{RETRIED_WRITE},gaps", **SERVICE_OPTIONS}
 
     report = every_fault(build_command("forgetful_service.py"), **options)
 
@@ -74,7 +69,7 @@ def test_retry_that_was_not_seen_is_a_risk(tmp_path):
 
     assert report.results[0].right, report
     risk = list_risks(report)["unchecked-dead-letter"]
-    assert (len(risk.inputs), "--quiet-time" in risk.message) == (1, True)
+    assert (len(risk.inputs), "--quiet-time" in risk.message, risk.fails) == (1, True, True)
 
 
 def test_longer_quiet_time_sees_the_retry(tmp_path):

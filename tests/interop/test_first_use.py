@@ -29,7 +29,11 @@ MISTAKES = {
         "the numbers 1 to 20; it printed: TypeError",
     ),
     "other port": ("localhost:9092", "127.0.0.1:CLOSED_PORT", "no request to the brokers at 127.0.0.1:"),
-    "output with a time": ("order.value()", 'str(__import__("time").time())', "different output in invoices"),
+    "output with a time and no id": (
+        "order.value(), order.key()",
+        'str(__import__("time").time())',
+        "different output in invoices",
+    ),
     "unwritable report": ("--service", "--service --html billing.py/r.html", "r.html: cannot write the report"),
     "misspelled topic": ("--input-topic orders", "--input-topic order", "the missing topic orders"),
     "misspelled script": ("billing.py", "biling.py", "biling.py': [Errno 2]"),
@@ -93,6 +97,6 @@ def test_ctrl_c_keeps_the_loss_that_the_short_command_has_named(prepare):
     assert first_case.startswith("[1/3] move@Produce#1: ")
     assert wrong_run.startswith("wrong run of crash=before@Produce#1: its output lacks records; 1 lost: ")
     assert "crash=before@Produce#1: its output lacks records (in 1 of 1 tries)" in stdout
-    assert stdout.endswith(": 1 wrong, 1 not run, 1 risk\n")
+    assert stdout.endswith(": 1 wrong, 1 not run, 1 risk (1 failing)\n")
     assert stderr == "mock-controller every-fault: interrupted: 1 of 3 cases did not run\n"
     assert process.returncode == 128 + signal.SIGINT

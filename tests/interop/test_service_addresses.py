@@ -13,6 +13,7 @@ from tests.interop.delivery_commands import (
     SERVICE_OPTIONS,
     build_command,
     list_verdicts,
+    write_orders,
 )
 from tests.unit.command.every_fault_runs import run_every_fault
 
@@ -32,8 +33,10 @@ def ipv6():
         pytest.skip("this machine has no IPv6")
 
 
-def test_correct_service_passes_its_default_cases(every_fault, address, recwarn):
-    report = every_fault(build_command("billing_service.py", servers=address), broker_listen=address, **SERVICE_OPTIONS)
+def test_correct_service_passes_its_default_cases(every_fault, address, recwarn, tmp_path):
+    command = build_command("billing_service.py", servers=address)
+
+    report = every_fault(command, broker_listen=address, input=write_orders(tmp_path), **SERVICE_OPTIONS)
 
     assert 10 <= len(report.results) <= 20
     assert all(result.right and result.is_counted for result in report.results), report

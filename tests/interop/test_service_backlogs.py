@@ -2,6 +2,7 @@
 
 import base64
 import json
+import uuid
 
 import pytest
 
@@ -15,6 +16,7 @@ from tests.interop.delivery_commands import (
     list_verdicts,
     write_orders,
 )
+from tests.property.delivery.binary_formats import Avro
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
 
@@ -49,6 +51,25 @@ def test_binary_records_are_copied(tmp_path):
     assert report.results[0].delivery.fates == {"delivered": 1520}, report
 
 
+@pytest.mark.parametrize(("mode", "verdict"), [("correct", "ok"), ("first-300", "lost 3/3")])
+def test_avro_records_with_a_uuid_and_a_binary_key_are_traced(tmp_path, mode, verdict):
+    orders = [
+        {"id": str(uuid.uuid5(uuid.NAMESPACE_DNS, str(number))), "email": "alice.johnson@example.com", "amount": number}
+        for number in range(1, 21)
+    ]
+    keys, values = Avro({"id": 0}, schema_id=1), Avro(orders[0], schema_id=2)
+    records = [{"key": keys.encode({"id": order["amount"]}), "value": values.encode(order)} for order in orders]
+    lines = [{name: {"base64": base64.b64encode(data).decode()} for name, data in each.items()} for each in records]
+    (tmp_path / "orders.jsonl").write_text("\n".join(map(json.dumps, lines)))
+    command = build_command("avro_service.py", mode)
+
+    report = every_fault(
+        command, faults="backlog", input=tmp_path / "orders.jsonl", input_format="jsonl", **SERVICE_OPTIONS
+    )
+
+    assert (list_verdicts(report), report.risks) == ({CASE: verdict}, []), report
+
+
 @pytest.mark.parametrize("mode", ["leak", "silent-leak"])
 def test_limit_that_is_never_lifted_hangs(tmp_path, mode):
     report = judge(mode, input=write_orders(tmp_path), timeout=STALL_TIMEOUT_S)
@@ -61,6 +82,29 @@ def test_queue_that_overflows_loses_records(tmp_path):
     report = judge("overflow", input=write_orders(tmp_path))
 
     assert list_verdicts(report) == {CASE: "lost 3/3"}, report
+
+
+@pytest.mark.parametrize(("broker_count", "key_separator"), [(1, None), (2, None), (2, ":")])
+def test_service_that_skips_the_end_of_a_large_poll_loses_records(tmp_path, broker_count, key_separator):
+    orders = tmp_path / "orders.txt"
+    orders.write_text("".join(f"customer-{number % 4}:A{number}\n" for number in range(7001, 7021)))
+    options = {**SERVICE_OPTIONS, "real_brokers": broker_count, "input": orders, "key_separator": key_separator}
+
+    report = every_fault(build_command("truncating_service.py"), faults="backlog", **options)
+
+    assert list_verdicts(report) == {CASE: "lost 3/3"}, report
+
+
+def test_backlog_of_several_batches_arrives_in_one_poll(tmp_path):
+    # The copies of the fullest partition then need two batches, each with fewer than 1,000 copies.
+    orders = [json.dumps({"order": f"A{number}", "note": "x" * 600}) for number in range(7001, 7021)]
+    (tmp_path / "orders.txt").write_text("\n".join(orders))
+
+    report = every_fault(
+        build_command("truncating_service.py"), faults="backlog", input=tmp_path / "orders.txt", **SERVICE_OPTIONS
+    )
+
+    assert (list_verdicts(report), report.results[0].delivery.lost) == ({CASE: "lost 3/3"}, 500), report
 
 
 @pytest.mark.parametrize("mode", ["quota", "latest"])

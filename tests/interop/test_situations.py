@@ -85,7 +85,7 @@ def test_correct_relay_passes_each_situation_without_a_risk(mode):
 
     passed_cases = {result.name for result in report.results if result.right and result.is_counted}
     assert passed_cases == set(map(name_case, SITUATIONS)), report
-    assert set(list_risks(report)) <= {"default-input"}, report
+    assert report.risks == [], report
 
 
 def test_reader_that_only_polls_end_offsets_gets_a_verdict():
@@ -116,10 +116,12 @@ def test_endless_retry_of_a_bad_record_is_a_risk_before_the_timeout():
 
 @pytest.mark.parametrize("option", ["--suffix=offset", "--batch-size=4", "--batch-size=5"])
 def test_service_that_writes_offsets_or_waits_for_full_batches_is_not_accused(option):
-    report = judge_service([*DECODER, option], RETRIED_WRITE, *SITUATIONS, timeout=STALL_TIMEOUT_S)
+    report = judge_service(
+        [*DECODER, option], RETRIED_WRITE, *SITUATIONS, timeout=STALL_TIMEOUT_S, output_topic=["invoices"]
+    )
 
     assert set(list_verdicts(report)) == {RETRIED_WRITE, *map(name_case, SITUATIONS)}, report
-    assert not report.wrong, report
+    assert (report.wrong, report.failing_risks) == ([], []), report
 
 
 def test_situation_is_not_met_if_the_order_of_arrival_changes_the_output():

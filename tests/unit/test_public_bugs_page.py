@@ -23,6 +23,8 @@ from tests.unit.docs.console import ROOT
 LOST_CASE = {"fault": "crash=before", "api": "Produce", "nth": 1, "outcome": "lost", "right": False}
 PASS = Run(exit_code=0, seconds=1.0, report={"error": None, "cases": [], "risks": []})
 LOSS = Run(exit_code=1, seconds=1.0, report={"error": None, "cases": [LOST_CASE], "risks": []})
+FAILING_RISK = {"code": "unconfirmed-loss", "fails": True}
+DOUBT = Run(exit_code=1, seconds=1.0, report={**PASS.report, "risks": [FAILING_RISK]})
 NO_VERDICT = Run(exit_code=2, seconds=1.0, report={})
 ALL_ORDERS = Delivery(invoice_count=3, order_count=3)
 SOME_ORDERS = Delivery(invoice_count=2, order_count=3)
@@ -81,14 +83,15 @@ def test_bug_is_found_only_by_its_reported_cause_and_if_its_repair_passes(page_p
         build_result(KNOWN_BUGS[1], LOSS, revealing_cases=["outage@*"]),
         build_result(KNOWN_BUGS[2]),
         build_result(UNSEEN_BUGS[0], LOSS, repaired_run=LOSS, revealing_cases=["crash=*"]),
+        build_result(UNSEEN_BUGS[1], LOSS, repaired_run=DOUBT, revealing_cases=["crash=*"]),
     ]
 
     page.update_page(results)
 
-    assert read_figures(page_path) == ["1 of 3", "0 of 1", "4 of 704"]
+    assert read_figures(page_path) == ["1 of 3", "0 of 2", "5 of 705"]
 
 
-@pytest.mark.parametrize("run", [LOSS, NO_VERDICT], ids=["wrong case", "no verdict"])
+@pytest.mark.parametrize("run", [LOSS, DOUBT, NO_VERDICT], ids=["wrong case", "failing risk", "no verdict"])
 def test_stored_runs_replace_the_row_of_their_long_form(page_path, run):
     store_passes_of_scenarios(CORRECT_SCENARIOS[1:])
     store_runs(CORRECT_SCENARIOS[0].service, dependencies.DIRECTORY, [run])
@@ -182,11 +185,12 @@ def test_accusation_in_an_unfinished_long_form_is_an_error(page_path):
         page.update_page([])
 
 
-def test_application_with_a_wrong_case_or_without_a_verdict_is_accused(page_path, monkeypatch):
+def test_application_with_a_wrong_case_a_failing_risk_or_no_verdict_is_accused(page_path, monkeypatch):
     def run_every_fault(application, *_arguments):
         if application.name == "sarama-safe":
             raise delivery.NoVerdictError("no verdict")
-        return {"cases": [LOST_CASE] if application.name == "java-safe" else [], "warnings": []}
+        run = {"java-safe": LOSS, "franz-go-safe": DOUBT}.get(application.name, PASS)
+        return {**run.report, "warnings": []}
 
     monkeypatch.setattr(delivery, "run_every_fault", run_every_fault)
     monkeypatch.setattr(
@@ -196,7 +200,7 @@ def test_application_with_a_wrong_case_or_without_a_verdict_is_accused(page_path
     with pytest.raises(SystemExit, match="no verdict"):
         delivery.main()
 
-    assert count_accusations([])["delivery-test"].accused_names == ["java-safe", "sarama-safe"]
+    assert count_accusations([])["delivery-test"].accused_names == ["java-safe", "franz-go-safe", "sarama-safe"]
 
 
 def test_readme_repeats_the_figures_of_the_page():

@@ -39,7 +39,7 @@ if TYPE_CHECKING:
 EXIT_RIGHT = 0
 """The exit code if all cases passed."""
 EXIT_WRONG = 1
-"""The exit code if a case failed, or there is a risk of ``--fail-on``."""
+"""The exit code if a case failed, or a risk fails the trial."""
 EXIT_USAGE = USAGE
 
 _EXIT_SIGNAL_BASE = 128

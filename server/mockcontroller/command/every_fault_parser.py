@@ -10,7 +10,7 @@ from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM
 from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
-from mockcontroller.failure_points.cases.risks import ALL_RISKS, RiskCode
+from mockcontroller.failure_points.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, RiskCode
 from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
 from mockcontroller.failure_points.delivery.model.settings import INPUT_FORMATS, RECORD_PARTS, SERVICE_BROKER_COUNT
 from mockcontroller.failure_points.every_fault import USABLE
@@ -45,8 +45,8 @@ It runs the command without faults, then once for each case, and reports where i
 
 examples:
   Does a service lose or duplicate records? It runs unmodified, on real brokers:
-    {name} --service --broker-listen 127.0.0.1:9092 --input-topic orders -- \\
-        java -jar billing.jar
+    {name} --service --broker-listen 127.0.0.1:9092 --input-topic orders \\
+        --input orders.txt -- java -jar billing.jar
   The same for an application that ends by itself:
     {name} --real-brokers 2 -- \\
         python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
@@ -69,7 +69,7 @@ placeholders in the command:
 
 exit codes:
   0      all cases passed
-  1      a case is wrong, or there is a risk of --fail-on
+  1      a case is wrong, or a risk fails the trial (see --fail-on)
   2      an option is invalid, the command fails without any fault, or a report cannot be written;
          with --real-brokers also: no fault triggered, or the cluster failed
   128+N  signal N interrupted it; the reports have the cases until then
@@ -231,13 +231,13 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         metavar="CODE",
         action="append",
         help=f"exit with 1 if the report has this risk; one of {', '.join(RiskCode)}, or {ALL_RISKS}; repeatable, or "
-        "a list with commas; default: none",
+        f"a list with commas; the risks {', '.join(FAILING_BY_DEFAULT)} fail without this option",
     )
     group.add_argument(
         "--accept-risk",
         metavar="CODE",
         action="append",
-        help=f"take this risk out of --fail-on {ALL_RISKS}; repeatable, or a list with commas; default: none",
+        help="do not exit with 1 for this risk; repeatable, or a list with commas; default: none",
     )
     group.add_argument(
         "--ordered",
@@ -250,7 +250,7 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         default=SETTING_DEFAULTS["compare"],
         help="the part of each output record to compare, where record is key and value; last compares only each "
         "key's last value, as an aggregation needs; id only requires each input's id as often as without faults, "
-        "for outputs with times, serial numbers or footers; headers, timestamps and partitions are not compared; "
+        "and ignores all other text; headers, timestamps and partitions are not compared; "
         "default: %(default)s",
     )
     group.add_argument(

@@ -67,8 +67,6 @@ def _check_named_faults(installation: Installation, faults: str) -> Iterator[str
     run = run_once(installation, "--faults", faults)
     _record_run(installation, "named", run, run.summarize())
     yield from list_surprises(installation.service, run)
-    if run.has_verdict and "unconfirmed-loss" in run.risk_codes:
-        yield "it has the risk unconfirmed-loss"
 
 
 def _check_correct_service(installation: Installation, faults: Sequence[str], repeat_count: int) -> Iterator[str]:

@@ -52,7 +52,7 @@ They kept the first bugs that they could reproduce. The list was fixed before `e
 {known_bugs}
 ## Correct configurations
 
-A configuration is accused if any of its runs has a wrong case or no verdict. A risk is no accusation.
+A configuration is accused if any of its runs has a wrong case, a risk that fails the trial, or no verdict. Other risks are no accusation.
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
 Two transactional relays hang because of client defects that reproduce without this project's code.
 The table omits [the relay on confluent-kafka](../dev/upstream-defects.md#a-hang-in-confluent-kafka-216), which always hangs.
@@ -68,7 +68,7 @@ A bug is listed only if it reproduces, and has a repair. For that, a script appl
 and waits until no invoice has come for {stall_seconds} seconds. The faulty variant must lack invoices in one of {attempts} attempts, and the repaired variant must deliver all.
 
 Each variant then has one trial, with 20 orders and `{options}`.
-A bug is found if the faulty variant has a wrong case that the bug causes, and the repaired variant has none. A risk alone does not count.
+A bug is found if the faulty variant has a wrong case that the bug causes, and the repaired variant passes. A risk alone does not count as finding a bug.
 
 `make long NAME=public-bugs-test` repeats both steps for `tests/clients/public_bugs/catalog.py`.
 It also counts the accusations in the runs that the other long tests have stored.

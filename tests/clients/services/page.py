@@ -11,6 +11,7 @@ from typing import Any
 from scripts.pages import render_table
 from tests.clients.delivery import BROKER_COUNT
 from tests.clients.delivery_page import format_case
+from tests.clients.risks import format_failing_risks
 from tests.clients.services.catalog import SERVICES, Service
 from tests.clients.services.installation import Installation
 from tests.clients.services.instances import list_unmet_faults, load_instance_run
@@ -21,7 +22,7 @@ PAGE_PATH = Path(__file__).parents[3] / "docs/reference/services.md"
 
 _METHOD = f"""\
 `make long NAME=services-test` runs the default cases on the services of `tests/clients/services/catalog.py`,
-with {BROKER_COUNT} brokers. The column "Risks" omits `default-input`, which only says that the trial had no `--input`.
+with {BROKER_COUNT} brokers.
 "Two instances" is a separate trial of `handover` and `takeover`, for each correct service that shares its partitions.
 "In full" is the time of the whole trial on {os.cpu_count()} cores. A service that loses records takes longer, since
 each wrong case runs three times.
@@ -64,15 +65,17 @@ def _format_runs(service: Service, runs: Sequence[Run]) -> dict[str, str]:
     risk_codes = sorted({f"`{code}`" for run in runs for code in run.risk_codes})
     guarantee = "exactly once" if service.exactly_once else "at least once"
     return {
-        "Verdict": _format_outcomes(wrong_cases) or guarantee,
+        "Verdict": _format_failure(runs) or guarantee,
         "Wrong cases": _format_case_names(service, wrong_cases) or f"none of {len(runs[0].cases)}",
         "Risks": ", ".join(risk_codes),
         "In full": "" if wrong_cases else f"{min(run.seconds for run in runs) / 60:.1f} min",
     }
 
 
-def _format_outcomes(cases: Sequence[dict[str, Any]]) -> str:
-    return ", ".join(sorted({f"**{case['outcome']}**" for case in cases}))
+def _format_failure(runs: Sequence[Run]) -> str:
+    """Name the outcomes of the wrong cases, or else the failing risks. The text is empty if all runs pass."""
+    outcomes = sorted({f"**{case['outcome']}**" for run in runs for case in run.wrong_cases})
+    return ", ".join(outcomes) or format_failing_risks(sorted({code for run in runs for code in run.failing_risks}))
 
 
 def _format_case_names(service: Service, cases: Sequence[dict[str, Any]]) -> str:
@@ -86,4 +89,4 @@ def _format_case_names(service: Service, cases: Sequence[dict[str, Any]]) -> str
 def _format_instance_run(run: Run) -> str:
     if not run.has_verdict:
         return "no verdict"
-    return _format_outcomes(run.wrong_cases) or ("not met" if list_unmet_faults(run) else "right")
+    return _format_failure([run]) or ("not met" if list_unmet_faults(run) else "right")

@@ -10,9 +10,9 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.cases.risks import RiskCode
 from tests.clients.delivery import BROKER_COUNT, MOCK_CONTROLLER
 from tests.clients.delivery_page import format_case
+from tests.clients.risks import describe_failing_risks, list_failing_risks
 from tests.clients.services.catalog import Service
 from tests.clients.services.installation import Installation
 
@@ -46,19 +46,24 @@ class Run(NamedTuple):
         return [case for case in self.cases if not case["right"]]
 
     @property
+    def failing_risks(self) -> list[str]:
+        """The codes of the risks that fail the trial."""
+        return list_failing_risks(self.report)
+
+    @property
     def passes(self) -> bool:
-        """Whether the service was judged in full, and has no wrong case."""
-        return self.has_verdict and not self.wrong_cases
+        """Whether the service was judged in full, and has neither a wrong case nor a failing risk."""
+        return self.has_verdict and not self.wrong_cases and not self.failing_risks
 
     @property
     def risk_codes(self) -> list[str]:
-        """The risks of the service. That of the default input is left out, since it describes the trial."""
-        return [risk["code"] for risk in self.report["risks"] if risk["code"] != RiskCode.DEFAULT_INPUT]
+        """The codes of all risks of the service."""
+        return [risk["code"] for risk in self.report["risks"]]
 
     def summarize(self) -> str:
-        """Return the number of wrong cases and the time."""
+        """Return the number of wrong cases, the failing risks and the time."""
         result = f"{len(self.wrong_cases)} of {len(self.cases)} wrong" if self.has_verdict else "no verdict"
-        return f"{result}, in {self.seconds:.0f} s"
+        return ", ".join([result, *describe_failing_risks(self.failing_risks), f"in {self.seconds:.0f} s"])
 
 
 def build_command(installation: Installation, *options: str) -> list[str]:
@@ -129,10 +134,12 @@ def list_surprises(service: Service, run: Run) -> Iterator[str]:
     if not run.has_verdict:
         yield f"no verdict, with exit code {run.exit_code}: {run.report.get('error') or 'see its standard error'}"
         return
-    if bool(run.exit_code) != bool(run.wrong_cases):
-        yield f"exit code {run.exit_code} with {len(run.wrong_cases)} wrong cases"
-    if not service.lossy_cases and len(run.risk_codes) > _MAX_RISKS:
-        yield f"too many risks: {', '.join(run.risk_codes)}"
+    if (run.exit_code == 0) != run.passes:
+        yield f"exit code {run.exit_code} with {run.summarize()}"
+    if not service.lossy_cases:
+        yield from describe_failing_risks(run.failing_risks)
+        if len(run.risk_codes) > _MAX_RISKS:
+            yield f"too many risks: {', '.join(run.risk_codes)}"
     outcomes = {format_case(case): case["outcome"] for case in run.wrong_cases}
     found_names = [name for name, outcome in outcomes.items() if outcome == service.wrong_outcome]
     if service.lossy_cases and not any(fnmatchcase(name, service.lossy_cases) for name in found_names):

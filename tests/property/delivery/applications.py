@@ -3,13 +3,15 @@
 import base64
 import hashlib
 import json
+import uuid
 from dataclasses import dataclass
+from random import Random
 
 INPUT_COUNT = 20
 DEAD_LETTERS = "errors"
 
 KINDS = ("relay", "filter", "two topics", "two records", "batch writer", "dead letters", "outbox")
-_PLAIN_KINDS = KINDS[:4]
+_PACKING_KINDS = (*KINDS[:4], "dead letters")
 _DEFECTS = ("commits first", "ignores errors", "repeats the previous write", "drops a record")
 _FURTHER_DEFECTS = {"dead letters": ("letter of another record", "letter with only the key")}
 _SITUATION_DEFECTS = ("drops later parts", "skips a record at a start", "drops the batch of a bad record")
@@ -40,12 +42,20 @@ _PACKINGS = {
     "nested": lambda values: json.dumps({"streams": [{"job": "orders", "values": [["1", each] for each in values]}]}),
     "counted": lambda values: json.dumps({"count": len(values), "items": [{"text": each} for each in values]}),
     "lines": lambda values: "\n".join(["invoices:", *values]),
+    "total": lambda values: json.dumps({"total": len(values), "orders": [{"text": each} for each in values]}),
+    "CSV": lambda values: "\n".join(["state,text", *(f"paid,{each}" for each in values)]),
+    "bulk": lambda values: "".join(f'{{"index": {{}}}}\n{json.dumps({"text": each})}\n' for each in values),
 }
 
 
 def find_original(number):
     """An input beyond the usual ones is a copy of one of those."""
     return (number - 1) % INPUT_COUNT + 1
+
+
+def _add_event_id(value, random):
+    event_id = uuid.UUID(int=random.getrandbits(128), version=4)
+    return f'{{"event_id": "{event_id}", {value[1:]}' if value.startswith("{") else f"{event_id} {value}"
 
 
 @dataclass
@@ -73,6 +83,9 @@ class Application:
     """What the service does without a valid offset."""
     stops_at_bad_record: bool
     copies_offset: bool
+    has_event_ids: bool
+    """Whether each result has a random UUID, which differs between runs."""
+    has_numeric_ids: bool
 
     @classmethod
     def generate(cls, random, *, meets_situation=False):
@@ -80,18 +93,21 @@ class Application:
         records = random.choice([*_RESULTS, "json"])
         has_ids = records == "json"
         is_called = has_ids and not meets_situation and kind in ("relay", "outbox") and random.random() < 0.4
-        packs = has_ids and kind in _PLAIN_KINDS and not is_called and random.random() < 0.6
+        packs = has_ids and kind in _PACKING_KINDS and not is_called and random.random() < 0.6
         defects = [*_DEFECTS, *_FURTHER_DEFECTS.get(kind, ()), *(_SITUATION_DEFECTS * 2 if meets_situation else ())]
         if is_called:
             # A trial does not begin if an accepted call has no output without faults.
             defects.remove("drops a record")
         defect = random.choice(defects) if random.random() < 0.5 else None
+        has_api = kind != "two topics" and not meets_situation and random.random() < (0.6 if packs else 0.25)
+        # The key of an HTTP request is its URL, in which a small number is no certain id.
+        may_keep_key = records != "untraceable" and not packs and (has_ids or not has_api)
         numbers = range(1, INPUT_COUNT + 1)
         return cls(
             kind,
             records,
             defect,
-            keeps_key=records != "untraceable" and not packs and random.random() < 0.5,
+            keeps_key=may_keep_key and random.random() < 0.5,
             result_form=random.randrange(len(_RESULTS[records])),
             letter_form=random.randrange(len(_LETTERS)),
             batch_size=random.choice([3, 5, 7, 8]) if kind == "batch writer" or packs else 1,
@@ -100,11 +116,13 @@ class Application:
             amounts=[random.randint(1, 40) for _ in numbers],
             packing=random.choice(list(_PACKINGS)) if packs else None,
             splits_failed_batch=packs and random.random() < 0.5,
-            has_api=kind not in ("two topics", "dead letters") and not meets_situation and random.random() < 0.25,
+            has_api=has_api,
             is_called=is_called,
             reset=random.choice(["earliest", "earliest", "latest", "error"]) if meets_situation else "earliest",
             stops_at_bad_record=random.random() < 0.3,
             copies_offset=meets_situation and has_ids and not packs and random.random() < 0.3,
+            has_event_ids=has_ids and random.random() < 0.3,
+            has_numeric_ids=random.random() < 0.5,
         )
 
     @property
@@ -126,7 +144,8 @@ class Application:
     def build_input(self, number):
         if self.has_default_input:
             return str(number)
-        return f'{{"order":"A{7000 + number}","amount":{self.amounts[find_original(number) - 1]}}}'
+        order = 7000 + number if self.has_numeric_ids else f'"A{7000 + number}"'
+        return f'{{"order":{order},"amount":{self.amounts[find_original(number) - 1]}}}'
 
     def list_results(self, number, offset):
         """Return the topic, the key and the value of each result that an input must give."""
@@ -139,8 +158,10 @@ class Application:
         values = [f"debit {value}", f"credit {value}"] if self.kind == "two records" else [value]
         return [(topic, key, value) for topic in self.topics for value in values]
 
-    def pack(self, topic, results):
-        """Return the key and the value of the record with these results."""
+    def pack(self, topic, results, seed):
+        """Return the key and the value of the record with these results. ``seed`` decides the random UUIDs."""
+        if self.has_event_ids and topic != DEAD_LETTERS:
+            results = [(key, _add_event_id(value, Random(f"{seed} {value}"))) for key, value in results]
         if self.packing is None or topic == DEAD_LETTERS:
             (result,) = results
             return result

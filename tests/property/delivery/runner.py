@@ -20,9 +20,9 @@ from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS,
 from mockcontroller.failure_points.delivery.run.skips import find_skipped_records
 from mockcontroller.failure_points.process.client_result import ClientResult
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
-from tests.property.delivery.applications import find_original
+from tests.property.delivery.applications import DEAD_LETTERS, find_original
 from tests.property.delivery.simulation import COPIES, NUMBERS, Run
-from tests.unit.failure_points.delivery.runs import TOPIC_ID, build_run
+from tests.unit.failure_points.delivery.runs import TOPIC_ID, build_run, read_requests
 
 API_ADDRESS = "127.0.0.1:8080"
 (_API,) = parse_dependencies([], API_ADDRESS)
@@ -50,6 +50,7 @@ class SimulatedRunner:
         # If runs without faults lose different records, the trial ends without a verdict.
         is_repeatable = not faults and self._application.defect is not None
         run = Run(self._application, Random(self._baseline_seed if is_repeatable else self._random.random()), *faults)
+        run.uuid_seed = f"{self._baseline_seed} {len(self.losses)}"
         if not self._hits_copies:
             run.arm()
         run.play()
@@ -96,34 +97,42 @@ class SimulatedRunner:
     def _record_outputs(self, run):
         application = self._application
         records = {topic: self._pack(run, topic) for topic in list(run.stored)}
+        fields = {"outputs": Outputs(application.topics)}
         if application.has_api:
             calls = [Call(100, nth, Phase.WORK, has_response=True, route="POST:/") for nth in range(len(run.sent))]
-            return {
-                "logs": {},
+            requests = [(_name_target(entry), entry.value.decode()) for entry in records.pop("invoices", [])]
+            fields = {
                 "outputs": Outputs(has_http=True),
-                "http_output": records.get("invoices", []),
+                "http_output": read_requests(requests),
                 "call_logs": [CallLog(_API, calls)],
             }
         writes = []
         for nth, sent in enumerate(run.sent, start=1):
-            entries = [_build_entry(*application.pack(sent.topic, sent.results), 0, nth)]
+            if application.has_api and sent.topic == "invoices":
+                continue
+            entries = [_build_entry(*application.pack(sent.topic, sent.results, run.uuid_seed), 0, nth)]
             if sent.is_acknowledged and self._is_regrouped(run):
                 entries = records[sent.topic][:1]
             state = WriteState.ACKNOWLEDGED if sent.is_acknowledged else WriteState.UNACKNOWLEDGED
             writes.append(Write(sent.topic, TOPIC_ID, entries, state, nth, sent.attempt))
         logs = {topic: TopicLog(TOPIC_ID, entries, {}, ()) for topic, entries in records.items()}
-        return {"logs": logs, "writes": writes, "outputs": Outputs(application.topics)}
+        return {"logs": logs, "writes": writes, **fields}
 
     def _is_regrouped(self, run):
         return self._regroups and run.fault is not None and self._application.packing is not None
 
     def _pack(self, run, topic):
         groups = run.stored[topic]
-        if self._is_regrouped(run):
+        if self._is_regrouped(run) and topic != DEAD_LETTERS:
             results = list(chain.from_iterable(groups))
             size = Random(self._baseline_seed).randint(1, 9)
             groups = [results[start : start + size] for start in range(0, len(results), size)]
-        return [_build_entry(*self._application.pack(topic, group), 0, offset) for offset, group in enumerate(groups)]
+        records = [self._application.pack(topic, group, run.uuid_seed) for group in groups]
+        return [_build_entry(*record, 0, offset) for offset, record in enumerate(records)]
+
+
+def _name_target(entry):
+    return "POST /invoices" if entry.key is None else f"PUT /invoices/{entry.key.decode()}"
 
 
 def _build_entry(key, value, partition, offset):

@@ -55,6 +55,7 @@ class Run:
         self.sent = []
         self.attempts = []
         self.is_stopped = False
+        self.uuid_seed = None
         self._random = random
         self._hit_number = None
         """The number of the write that gets the fault."""
@@ -189,7 +190,8 @@ class Run:
                 for number in numbers:
                     self._write_results([number])
             elif application.kind == "dead letters":
-                self._write_dead_letter(*numbers)
+                for number in numbers:
+                    self._write_dead_letter(number)
             else:
                 raise _ExitError(False)
         self.committed.update(batch)

@@ -69,7 +69,7 @@ async def run_trial(name, **variation):
 
 
 def read_number(record):
-    return int(json.loads(record.key)["order"][1:]) - 7000 if record.topic == ACCEPTED_CALLS else int(record.key)
+    return int(str(json.loads(record.key)["order"])[-3:]) if record.topic == ACCEPTED_CALLS else int(record.key)
 
 
 def verify_losses(trial):
@@ -81,6 +81,9 @@ def verify_losses(trial):
     if application.defect is None:
         assert trial.result.right
         assert not usual_losses
+        # Without ids, nothing can show that a dead letter belongs to the missing record.
+        needs_ids = application.kind == "dead letters" and not application.has_certain_ids
+        assert all(needs_ids and risk.code is RiskCode.UNCHECKED_DEAD_LETTER for risk in report.failing_risks)
         assert application.reset == "latest" or not new_losses
         if application.has_certain_ids and application.kind not in ("filter", "batch writer"):
             assert codes <= {RiskCode.LATEST, *STOP_RISKS}

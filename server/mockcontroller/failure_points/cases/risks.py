@@ -21,7 +21,16 @@ class RiskCode(enum.StrEnum):
     BAD_RECORD = "bad-record"
     UNREACHED_OUTPUT = "unreached-output"
     DEFAULT_INPUT = "default-input"
+    PRINTED_LINES = "printed-lines"
 
+
+FAILING_BY_DEFAULT = (
+    RiskCode.UNCHECKED_DEAD_LETTER,
+    RiskCode.UNCONFIRMED_LOSS,
+    RiskCode.DEFAULT_INPUT,
+    RiskCode.PRINTED_LINES,
+)
+"""The risks that may hide a loss. A trial with one of them has no evidence for a pass."""
 
 RISKS_AMONG_WARNINGS = (RiskCode.FAILED_WRITE, RiskCode.LATEST)
 """The risks whose messages also appear in ``Report.warnings``, where programs for released versions look for them."""
@@ -47,12 +56,12 @@ class Risk(NamedTuple):
     """The names of the cases that have shown the risk. The runs without faults are not listed."""
     inputs: Sequence[NamedInput] = ()
     fails: bool = False
-    """Whether the risk fails the trial, because ``--fail-on`` includes it and ``--accept-risk`` does not."""
+    """Whether the risk fails the trial, by default or by ``--fail-on``, and ``--accept-risk`` does not name it."""
 
     @property
     def title(self) -> str:
         """The label that a report prints before the message of the risk, such as "risk latest"."""
-        return f"risk {self.code}{' (fails by --fail-on)' if self.fails else ''}"
+        return f"risk {self.code}{' (fails the trial)' if self.fails else ''}"
 
     @property
     def text(self) -> str:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.outcomes import Outcome
@@ -17,8 +18,8 @@ from mockcontroller.failure_points.delivery.faults.situations.backlog import InP
 from mockcontroller.failure_points.delivery.faults.situations.instances import SideBySide
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import InParts
 from mockcontroller.failure_points.delivery.faults.table import find_class, list_faults
-from mockcontroller.failure_points.delivery.model.ledger import StopReason
 from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
+from mockcontroller.failure_points.delivery.verdict.stops import has_stopped_alive
 from mockcontroller.failure_points.process.client_output import last_lines
 from mockcontroller.failure_points.process.placeholders import INSTANCE
 from mockcontroller.failure_points.report.results import describe_outcome
@@ -74,6 +75,8 @@ class Controls:
         has_doubt = any(rule.risk is not None for rule in verdict.findings.fates.list_rules())
         if not verdict.is_wrong and not has_doubt and ledger.all_triggered and ledger.attempts[0].stop is not None:
             return None
+        if self._baseline.is_backlog_unusual(ledger) and (obstacle := await self._check_stall(case, ledger)):
+            return obstacle
         text = "copies of the input with other ids do not arrive like their originals, or replace them"
         return Remark(text, _describe_copies(verdict))
 
@@ -111,13 +114,20 @@ class Controls:
         problem = self._describe_problem(case, await self._run(InPortions, case))
         return None if problem is None else Remark("the copies do not arrive in small portions either", problem)
 
+    async def _check_stall(self, case: Case, with_copies: Ledger) -> Remark | None:
+        """Return a remark if the service, which has left copies uncommitted, does not finish real input in parts."""
+        ledger = await self._run(InParts, case)
+        if has_stopped_alive(with_copies):
+            # The copies were enough to fill any batch, so a wait for a full batch does not explain a stop.
+            ledger = self._ledgers[_build_run_key(InParts, case)] = replace(ledger, waits_for_batches=False)
+        return await self._check_parts(case) if has_stopped_alive(ledger) else None
+
     async def _check_parts(self, case: Case) -> Remark | None:
         ledger = await self._run(InParts, case)
         problem = self._describe_problem(case, ledger)
         if problem is None:
             return None
-        stop = ledger.attempts[0].stop
-        if stop is None or stop.reason is StopReason.STALLED:
+        if ledger.attempts[0].stop is None or has_stopped_alive(ledger):
             return Remark("the service exits or stalls when its input arrives in parts", problem)
         return Remark("the order of arrival changes the output", problem)
 

@@ -177,9 +177,7 @@ class Trial:
         hold: Hold | None = Hold.UNTIL_COMMIT
         while hold is not None:
             ledger = await self._run_until_decided(case, hold)
-            results.append(self._judge(case, ledger))
-            if results[-1].right and may_skip_records(ledger):
-                results += await self._run_with_further_input(case, hold)
+            results.append(await self._conclude(case, hold, ledger, judge_run(case, ledger, self._baseline)))
             hold = _choose_next_hold(case, hold, ledger) if results[-1].right else None
         return combine_runs(results)
 
@@ -204,6 +202,16 @@ class Trial:
             ledger = await self._allow_for_batches(case, ledger)
             verdict = judge_run(case, ledger, self._baseline)
         self._add_control_risks(case)
+        if not verdict.is_wrong:
+            return self._report(case, ledger, verdict)
+        return await self._conclude(case, Hold.NONE, ledger, verdict)
+
+    async def _conclude(self, case: Case, hold: Hold, ledger: Ledger, verdict: Verdict) -> Result:
+        """Return the result of a run, or the loss that further input shows if the service only seemed to stall."""
+        if may_skip_records(ledger, verdict):
+            loss = await self._run_with_further_input(case, hold, is_hung=verdict.is_wrong)
+            if loss is not None:
+                return loss
         return self._report(case, ledger, verdict)
 
     async def _allow_for_batches(self, case: Case, ledger: Ledger) -> Ledger:
@@ -258,52 +266,54 @@ class Trial:
         self._summary.add_run(case, ledger, [remark])
         return ledger.before_rerun
 
-    async def _run_with_further_input(self, case: Case, hold: Hold) -> list[Result]:
-        """Run a case again with additional input, and return a list with its result if the service loses records.
+    async def _run_with_further_input(self, case: Case, hold: Hold, *, is_hung: bool) -> Result | None:
+        """Run a case again with additional input, and return its result if the service loses records.
 
         A service that seemed to stall may go on when more input arrives, as input does in production, and may then
-        commit past records that it has not delivered. The list is empty if the run shows no such loss.
+        pass records that it has not delivered. ``is_hung`` says that the stall alone has made the case wrong.
         """
-        ledger = await self._runner.run(
-            list_faults(case), hold, lambda ledger: ledger.has_caught_up, has_further_input=True
-        )
+        faults = list_faults(case)
+        ledger = await self._runner.run(faults, hold, lambda ledger: ledger.has_caught_up, has_further_input=True)
         ledger = await self._discard_new_start(case, ledger)
-        if not ledger.has_caught_up:
-            self._report_unchecked_commit(case, ledger, "the service did not finish further input either")
-            return []
-        reference = await self._run_longer_reference()
-        if reference is None:
-            self._report_unchecked_commit(case, ledger, "the service did not finish further input without faults")
-            return []
-        verdict = judge_run(case, ledger, reference)
-        if not verdict.findings.difference.lost:
-            if verdict.findings.has_unchecked_changes or verdict.findings.difference.unexpected:
-                # Changed records are not counted as wrong, since they may depend on when the additional input arrived.
-                self._report_unchecked_commit(case, ledger, "further input gave other records than without faults")
+        if not ledger.has_caught_up and not ledger.originals:
+            problem = "the service did not finish further input either"
+        elif (reference := await self._run_longer_reference(case)) is None:
+            problem = "the service did not finish further input without faults"
+        else:
+            verdict = judge_run(case, ledger, reference)
+            if verdict.outcome is Outcome.LOST and (verdict.is_wrong or not is_hung):
+                return self._report_skip(case, verdict, reference)
             if not verdict.is_wrong:
                 self._summary.risks.add_missing_records(case, verdict)
-            return []
+            findings = verdict.findings
+            if not (findings.has_unchecked_changes or findings.difference.unexpected or findings.has_stopped_short):
+                return None
+            # Changed records are not counted as wrong, since they may depend on when the additional input arrived.
+            problem = "further input gave other records than without faults"
+        if not is_hung:
+            self._summary.add_run(case, ledger, [Remark(f"{problem}, so a later commit was not checked")])
+        return None
+
+    def _report_skip(self, case: Case, verdict: Verdict, reference: Baseline) -> Result:
         self._summary.risks.add_run(case, verdict)
         result, remarks = report_verdict(case, verdict, reference)
-        remark = Remark(
-            "without a restart, it got a copy of each partition's first record, and committed past the loss"
-        )
-        self._summary.add_run(case, ledger, [*remarks, remark])
-        return [result]
+        remark = Remark("without a restart, it got a copy of each partition's first record, and went on past the loss")
+        self._summary.add_run(case, verdict.account.ledger, [*remarks, remark])
+        return result
 
-    async def _run_longer_reference(self) -> Baseline | None:
+    async def _run_longer_reference(self, case: Case) -> Baseline | None:
         """Return a baseline from a run without faults that has got the additional input too.
 
-        The first successful run is reused. Return ``None`` if the service has not finished that input.
+        The first successful run is reused. Return ``None`` if the service has not finished that input. A situation
+        changes the input, so it keeps the usual baseline, beside which the additional records count as duplicates.
         """
+        if list_faults(case)[0].arrival.is_staged:
+            return self._baseline
         if self._longer_reference is None:
             ledger = await self._runner.run(has_further_input=True)
             if ledger.has_caught_up:
                 self._longer_reference = Baseline(ledger, ledger, self._settings)
         return self._longer_reference
-
-    def _report_unchecked_commit(self, case: Case, ledger: Ledger, reason: str) -> None:
-        self._summary.add_run(case, ledger, [Remark(f"{reason}, so a later commit was not checked")])
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:
         return self._report(case, ledger, judge_run(case, ledger, self._baseline))

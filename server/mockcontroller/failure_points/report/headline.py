@@ -50,7 +50,7 @@ def state_verdict(report: Report) -> Label:
     if report.wrong:
         return Label(f"{subject} {_describe_wrong_cases(report)}.", Tone.BAD)
     if report.failing_risks:
-        return Label(f"{subject} fails by --fail-on, with {_name_risks(report.failing_risks)}.", Tone.BAD)
+        return Label(f"{subject} does not pass, since it has {_name_risks(report.failing_risks)}.", Tone.BAD)
     if report.error is not None:
         return Label("There is no verdict.", Tone.BAD)
     # If a loss or a stop counts only as a risk, its case does not fail the trial. But the headline does not count the

@@ -256,7 +256,7 @@ class Report(NamedTuple):
 
     @property
     def failing_risks(self) -> list[Risk]:
-        """The risks that ``fail_on`` names and ``accept_risk`` does not. These risks fail the trial."""
+        """The risks that fail the trial, by default or by ``fail_on``, and that ``accept_risk`` does not name."""
         return [risk for risk in self.risks if risk.fails]
 
     @property
@@ -337,7 +337,7 @@ class Report(NamedTuple):
         if self.not_run:
             totals.append(f"{len(self.not_run)} not run")
         if self.risks:
-            failures = f" ({len(self.failing_risks)} of --fail-on)" if self.failing_risks else ""
+            failures = f" ({len(self.failing_risks)} failing)" if self.failing_risks else ""
             totals.append(format_count(len(self.risks), "risk") + failures)
         noun = "case" if len(self.results) == 1 else "cases"
         if self.record_count is not None:

@@ -8,7 +8,9 @@ from mockcontroller.failure_points.cases.fault_specs import build_cases
 from mockcontroller.failure_points.cases.points import BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.syntax import DeliverySpec
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.http_records import split_request
 from mockcontroller.failure_points.delivery.model.ledger import Attempt, Entry, Ledger, TopicLog, Write, WriteState
+from mockcontroller.failure_points.delivery.model.output import OutputReader
 from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
@@ -73,6 +75,13 @@ def build_run(records, *attempts, inputs="", committed_count=None, topics=None, 
     }
     writes = [*defaults["writes"], *fields.pop("writes", ())]
     return Ledger(attempts or [RELAY], **{**defaults, **fields, "writes": writes})
+
+
+def read_requests(requests, **settings):
+    """Return the ``http_output`` of a run that has stored these requests, each as its method and path, and its body."""
+    reader = OutputReader(DeliverySettings(**settings), names={})
+    pieces = (split_request(key.encode(), body.encode(), number) for number, (key, body) in enumerate(requests))
+    return [reader.read_record(record, partition=0) for records in pieces for record in records]
 
 
 def build_baseline(ledger, second=None, **settings):

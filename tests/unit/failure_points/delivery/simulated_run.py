@@ -22,6 +22,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.prefixes import ControlRecordType
+from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.records import Record, encode_batch, iter_batches
 from kafkaproto.records.entries import encode_control_record
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
@@ -47,6 +48,7 @@ class SimulatedBroker(DirectClient):
 
     def __init__(self):
         self.topics = Topics()
+        self.broker_release = RELEASES[-1]
         self.cluster = SimpleNamespace(
             state=SimpleNamespace(committed=SimpleNamespace(topics=self.topics)),
             real_brokers={_BROKER_ID: None},

@@ -78,7 +78,7 @@ def test_fail_fast_accounts_for_the_cases_after_the_wrong_one():
 
     assert (report.not_run, report.error) == ([CRASH], None)
     assert CRASH in report.coverage.not_tried
-    assert str(report).endswith(": 1 wrong, 1 not run, 2 risks\n")
+    assert str(report).endswith(": 1 wrong, 1 not run, 1 risk\n")
 
 
 def test_case_whose_repetitions_were_cut_short_has_not_passed():
@@ -223,3 +223,14 @@ def test_excused_loss_after_further_input_is_a_risk():
 
     assert not report.wrong
     assert [(risk.code, risk.cases) for risk in report.risks] == [("failed-write", [case])]
+
+
+@pytest.mark.parametrize(("awaited_topics", "codes"), [((), []), ({"retries"}, ["unchecked-dead-letter"])])
+def test_retry_topic_that_did_not_exist_at_the_start_is_no_dead_letter_topic(awaited_topics, codes):
+    usual = build_run("abc", inputs="abc", missing_topics={"retries"}, awaited_topics=awaited_topics)
+    run = build_run("bc", inputs="abc", topics={"retries": "a"}, writes=[build_write("a", WriteState.UNACKNOWLEDGED)])
+
+    report, _ = run_trial(DROP, run, baseline=[usual] * 2, input="orders.txt")
+
+    assert [risk.code for risk in report.failing_risks] == codes
+    assert all("--topic retries" in risk.message for risk in report.failing_risks)

@@ -27,7 +27,7 @@ NOT_MET = build_result(faults=UNTRIGGERED)
         ([OK, OK], {}, "passes 2 of 2 cases"),
         ([OK, NOT_MET], {}, "passes 1 of 2 cases"),
         ([OK], {"risks": [RISK]}, "passes 1 of 1 case, but has 1 risk: latest"),
-        ([OK], {"risks": [RISK._replace(fails=True)]}, "fails by --fail-on, with 1 risk: latest"),
+        ([OK], {"risks": [RISK._replace(fails=True)]}, "does not pass, since it has 1 risk: latest"),
         ([OK, LOST], {"error": "interrupted"}, "loses records in 1 of 2 cases"),
         ([LOST._replace(outcome=Outcome.HUNG), LOST], {}, "loses records in 1 of 2 cases, and hangs in 1"),
         ([build_loss(name="no-fault@Produce#1")], {}, "loses records without any fault"),

@@ -17,6 +17,7 @@ from mockcontroller.failure_points.delivery.explain.failed_runs import (
     describe_input,
 )
 from mockcontroller.failure_points.delivery.explain.progress import describe_responses
+from mockcontroller.failure_points.delivery.explain.refused_versions import check_versions
 from mockcontroller.failure_points.delivery.model.output import format_examples, shorten
 from mockcontroller.failure_points.delivery.model.sources import LINES
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import find_tracing_gap
@@ -43,6 +44,7 @@ def check_baseline(baseline: Baseline) -> None:
     # One of several output topics may be empty, since it may be a topic for errors. But if there are no lines to
     # compare, the command that should print them looks in the wrong place.
     if LINES in empty_sources or len(empty_sources) == len(first):
+        check_versions(baseline.first.ledger)
         raise BaselineFailedError(_explain_missing_output(baseline, empty_sources))
     topics = baseline.outputs.keyed_sources
     if not topics and not settings.has_keyed_lines and (settings.ordered or settings.needs_keys):

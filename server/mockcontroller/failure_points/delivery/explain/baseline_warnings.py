@@ -5,11 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaupgrade.text.wording import format_count, format_names
+from mockcontroller.failure_points.delivery.explain.refused_versions import (
+    find_refused_versions,
+    warn_of_refused_versions,
+)
 from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
 from mockcontroller.failure_points.delivery.model.fragments import decode_text
 from mockcontroller.failure_points.delivery.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
 from mockcontroller.failure_points.delivery.model.output import format_examples, quote_text, shorten
+from mockcontroller.failure_points.delivery.model.sources import name_outputs
 from mockcontroller.failure_points.delivery.verdict.acknowledgements import RecordState
 from mockcontroller.failure_points.delivery.verdict.last_values import find_obstacle, have_equal_last_values
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
@@ -32,6 +38,7 @@ def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] =
     get no warning that they are empty or missing.
     """
     account = baseline.first
+    yield from warn_of_refused_versions(account.ledger)
     # Both runs have the same output, but a write may fail in only one.
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
     if "Produce" in baseline.apis or not baseline.call_profiles:
@@ -47,7 +54,7 @@ def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] =
             yield "there is a last value for each input record, so lost state cannot show; --keys makes the keys repeat"
     else:
         yield from _warn_of_output(baseline)
-    if baseline.settings.service and baseline.outputs.is_printed:
+    if baseline.settings.service and baseline.outputs.is_printed and not baseline.judges_any_line:
         yield "only its printed lines were judged; if it writes a file or a database, judge that with --output-command"
     elif baseline.settings.dependency and not baseline.outputs.has_command:
         yield "what it stores through --dependency was not judged; if it writes there, add --output-command"
@@ -85,7 +92,7 @@ def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
     that would come too early in production.
     """
     apis = [request.api for request in ledger.requests]
-    if "OffsetCommit" not in apis:
+    if "OffsetCommit" not in apis or ApiKey.OFFSET_COMMIT in find_refused_versions(ledger):
         return
     problem = "offsets are committed only at the end, so the cases can miss an early commit"
     if "Produce" not in apis:
@@ -106,6 +113,8 @@ def _warn_of_topics(baseline: Baseline) -> Iterator[str]:
             reason = find_obstacle(first) or reason
         elif baseline.settings.compares_ids and not baseline.is_traced(topic):
             reason = "--compare id finds no id of the inputs there"
+        elif topic in baseline.first.ledger.fetched:
+            reason = "it varies between runs, and the application reads it again; --output-topic judges it"
         elif have_equal_last_values(first, baseline.second.list_entries(topic)):
             reason = "the runs without faults agree only on its last values; --compare last judges those"
         yield f"topic {topic} is not judged, since {reason}"
@@ -136,7 +145,7 @@ def _warn_of_output(baseline: Baseline) -> Iterator[str]:
         for entry in entries
     }
     repeated_count = output_count - len(distinct)
-    if baseline.settings.compares_ids:
+    if baseline.settings.compares_ids or baseline.varying_outputs:
         yield _warn_of_ignored_texts(baseline)
     elif repeated_count:
         yield (
@@ -159,16 +168,22 @@ def _warn_of_ignored_texts(baseline: Baseline) -> str:
         "only the ids of the inputs were judged, so a wrong value, or a duplicate in place of a lost record, goes "
         "unnoticed"
     )
+    if baseline.varying_outputs:
+        warning = (
+            f"the two runs without faults differ in {name_outputs(baseline.varying_outputs)}, so only the ids of the "
+            "inputs and the usual words were judged there; the other text was not compared, so a wrong number goes "
+            "unnoticed, unless --compare-pattern selects the text that does not vary"
+        )
     ignored = count_texts(
         entry
         for source, entries in baseline.first.outputs.items()
         for entry in entries
-        if not baseline.traces.indexes[source].list_mentions(entry)
+        if baseline.ignores_texts(source) and not baseline.traces.indexes[source].list_mentions(entry)
     )
     if not ignored:
         return warning
     records = format_count(ignored.total(), "record")
-    return f"{warning}; so does the loss of {records} without an id: {format_examples(ignored)}"
+    return f"{warning}; no case can show the loss of {records} without an id: {format_examples(ignored)}"
 
 
 def _hardly_depends_on_input(account: Account) -> bool:

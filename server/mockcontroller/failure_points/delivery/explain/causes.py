@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.failure_points.cases.outcomes import Outcome
+from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.delivery.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
 from mockcontroller.failure_points.delivery.explain.histories import find_common_history
 from mockcontroller.failure_points.delivery.faults.table import list_faults, sort_faults
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, WriteState
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
+from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import is_unaccepted
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.replays import is_deletion
@@ -58,7 +59,7 @@ def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
         if has_changed_records and not any(record.ids for record in findings.fates.select_covered(None)):
             return _GENERAL_CAUSES[Outcome.UNEXPECTED]
         return _explain_lost_call(findings) or _explain_loss(verdict, baseline)
-    requests = verdict.account.ledger.http_output
+    requests = verdict.account.list_entries(HTTP_OUTPUT)
     if any(is_deletion(request) and request.text in findings.difference.unexpected for request in requests):
         return "the application sent a DELETE that may undo a stored request; after an error, retry the request instead"
     if outcome is Outcome.UNEXPECTED and differs_only_beside_ids(findings, baseline):
@@ -66,7 +67,7 @@ def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
     if outcome is Outcome.DUPLICATED:
         return _explain_duplicates(case, ledger)
     if outcome is Outcome.HUNG and ledger.stop is not None:
-        return _explain_stall(case)
+        return _explain_stall(case, ledger)
     return _GENERAL_CAUSES[outcome]
 
 
@@ -89,11 +90,25 @@ def _has_overtaken_first_batch(ledger: Ledger) -> bool:
     return False
 
 
-def _explain_stall(case: Case) -> str:
+def _explain_stall(case: Case, ledger: Ledger) -> str:
     for fault in sort_faults(case):
         if cause := fault.explain_stall():
             return cause
+    if _has_stopped_writing(case, ledger):
+        return (
+            "the service sent no further write after the fault, so its producer is stuck, or an error has ended its "
+            "work but not its process; update the client, limit the wait for each write, and exit on errors"
+        )
     return "an error has ended its consumer but not its process, or it blocks without a timeout; exit on errors"
+
+
+def _has_stopped_writing(case: Case, ledger: Ledger) -> bool:
+    """Whether a fault has hit a Produce request, and no other has followed the end of that request."""
+    points = {fault.locate(ledger) for fault in list_faults(case)}
+    hit = [write for write in ledger.writes if Point("Produce", write.nth) in points]
+    end_time = max((write.end_time or write.time for write in hit), default=0.0)
+    last_number = max((write.nth for write in hit), default=0)
+    return bool(hit) and not any(write.nth > last_number and write.time >= end_time for write in ledger.writes)
 
 
 def _explain_unstored(case: Case, ledger: Ledger) -> str:

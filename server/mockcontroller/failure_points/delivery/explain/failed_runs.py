@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from kafkaupgrade.text.wording import format_names
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.explain.progress import describe_progress, describe_responses
+from mockcontroller.failure_points.delivery.explain.refused_versions import check_versions
 from mockcontroller.failure_points.delivery.model.calls import Phase
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason
 from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT, DeliverySettings
@@ -26,11 +27,13 @@ def check_run(ledger: Ledger, settings: DeliverySettings, address: str) -> None:
     ``address`` is the address of the brokers. The error quotes it if the application has sent no request to them.
     """
     result = ledger.result
+    unused = list(_describe_unused_dependencies(ledger))
+    if result.exit != 0 or unused:
+        check_versions(ledger)
     if not result.exit:
         _check_caller(ledger)
     if not ledger.requests:
         raise BaselineFailedError(_explain_missing_connection(ledger, address))
-    unused = list(_describe_unused_dependencies(ledger))
     if result.exit == 0 and unused:
         advice = [*advise_on_responses(ledger), *advise_on_input(ledger, settings)]
         raise BaselineFailedError(format_failure(unused[0], result, advice, describe_responses(ledger)))
@@ -74,6 +77,7 @@ def _check_caller(ledger: Ledger) -> None:
     caller = ledger.caller
     if caller is None or (caller.exit == 0 and ledger.accepted_calls):
         return
+    check_versions(ledger)
     problem = {0: "prints nothing", None: "does not finish"}.get(caller.exit) or describe_exit(caller)
     lines = [format_failure(f"without any fault --input-command {problem}", caller)]
     lines += [f"the service printed: {line}" for line in last_lines(ledger.result.output)]

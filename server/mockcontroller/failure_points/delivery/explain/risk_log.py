@@ -184,6 +184,7 @@ class RiskLog:
             RiskCode.BAD_RECORD: self._describe_stop(RiskCode.BAD_RECORD),
             RiskCode.UNREACHED_OUTPUT: self._describe_unreached_output(),
             RiskCode.DEFAULT_INPUT: _describe_default_input(self._baseline),
+            RiskCode.PRINTED_LINES: _describe_printed_lines(self._baseline),
         }
         return ((code, message) for code, message in messages.items() if message is not None)
 
@@ -244,11 +245,13 @@ class RiskLog:
                 f"{names}: records are missing, and wait in {topics} for a retry that was not seen; to wait for that "
                 "retry, set --quiet-time and --timeout above its delay"
             )
+            if awaited := sorted(self._unchecked_topics.intersection(self._baseline.first.ledger.awaited_topics)):
+                clauses.append(f"a consumer may not notice a new topic in time, so create it with --topic {awaited[0]}")
         if names := self._format_cases_of(rules.UNCHECKED_DEAD_LETTER):
             clauses.append(
                 f"{names}: records are missing, and it was not checked that the dead letters in {topics} restore them; "
-                "either the application has consumed those and may have dropped a retry, or no id of --input reappears "
-                "in the output"
+                "either the application has consumed those and may have dropped a retry, or the output needs an "
+                "--input whose ids reappear there"
             )
         return "; ".join(clauses) or None
 
@@ -308,9 +311,19 @@ def _describe_latest(baseline: Baseline, skips: Sequence[str]) -> str | None:
 
 def _describe_default_input(baseline: Baseline) -> str | None:
     numbers = describe_default_input(baseline.first.ledger, baseline.settings)
-    if numbers is None:
+    if numbers is None or baseline.has_filled_named_outputs:
         return None
     return (
         f"the input was {numbers}, so an application that rejects those was tested only on its path for errors; "
         "--input gives it real records"
+    )
+
+
+def _describe_printed_lines(baseline: Baseline) -> str | None:
+    if not baseline.judges_any_line:
+        return None
+    return (
+        "only the printed lines were judged, and a log message does not show that a record is stored; name the real "
+        "output with --output-command, --output-http or --output-topic, or if the lines are the output, select them "
+        "with --compare-pattern"
     )

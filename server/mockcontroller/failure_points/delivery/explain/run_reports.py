@@ -102,13 +102,14 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     difference = findings.difference
     # After a failure or a hang, missing records are not yet lost: a restart might still deliver every record that no
     # broker has acknowledged.
-    has_finished = ledger.result.exit == 0 and verdict.risk is None
+    has_finished = ledger.result.exit == 0 and verdict.risk is None and not findings.has_stopped_short
     is_complete = has_finished or (outcome is Outcome.LOST and not findings.unstored)
     lost = findings.fates.select_inputs(Fate.LOST) if is_complete else []
     lost_inputs = [name_input(record, ledger) for record in lost[:MAX_LISTED_INPUTS]]
     losses = describe_lossy_commits(findings.fates, ledger) if is_complete else {}
     events = list(list_events(case, ledger, losses))
     requests = list_nearby_requests(events, ledger)
+    has_stalled = ledger.has_stalled or findings.has_stopped_short
     delivery = Delivery(
         lost=difference.lost.total(),
         duplicated=difference.duplicated.total(),
@@ -121,7 +122,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         diverted=findings.diverted_count,
         triggered=ledger.all_triggered,
         ended_early=ledger.has_ended_early,
-        stalled=ledger.has_stalled,
+        stalled=has_stalled,
         fates=findings.fates.count_inputs() if is_complete else None,
         lost_inputs=lost_inputs,
         obstacle=_find_obstacle(case, verdict),
@@ -132,7 +133,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     )
     # If the application was started once more without faults, the output of that last attempt does not show why it had
     # stalled or lost a record. So the report quotes the output from before that restart.
-    has_earlier_cause = outcome is Outcome.LOST or (ledger.has_stalled and outcome is Outcome.HUNG)
+    has_earlier_cause = outcome is Outcome.LOST or (has_stalled and outcome is Outcome.HUNG)
     described = (ledger.before_rerun or ledger) if has_earlier_cause else ledger
     return Result(
         case,

@@ -25,6 +25,7 @@ from mockcontroller.failure_points.delivery.explain.untried_triggers import list
 from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, FaultCoverage
 from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_faults
 from mockcontroller.failure_points.delivery.model.omissions import Omission
+from mockcontroller.failure_points.delivery.model.sources import name_outputs
 from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
 from mockcontroller.failure_points.delivery.selection.samples import APIS_WITH_LAST_REQUEST
 from mockcontroller.failure_points.delivery.verdict.findings import check_acknowledgements
@@ -165,6 +166,8 @@ class Summary:
 
     def _list_uncompared(self) -> Iterator[Omission]:
         baseline = self._baseline
+        if baseline.varying_outputs:
+            yield Omission(f"the text that varies in {name_outputs(baseline.varying_outputs)}")
         if baseline.settings.compares_ids:
             yield Omission("the content and the order of records")
         elif baseline.settings.compares_last:

@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING, NamedTuple
 from kafkaupgrade.text.wording import format_count, format_list
 from mockcontroller.failure_points.cases.risks import RiskCode
 from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_CASES, MAX_NAMED_INPUTS, describe_record
-from mockcontroller.failure_points.delivery.model.output import format_examples, shorten
+from mockcontroller.failure_points.delivery.model.output import format_examples, quote_text, shorten
 from mockcontroller.failure_points.delivery.verdict import rules
+from mockcontroller.failure_points.delivery.verdict.stops import has_stopped_alive
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.explain.covered_records import Sighting
@@ -22,6 +23,7 @@ class _Occasion(NamedTuple):
     rule: rules.Rule
     has_second_instance: bool
     has_copies: bool
+    has_stopped: bool
 
 
 def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
@@ -33,14 +35,19 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
     for sighting in sightings:
         assert sighting.rule.risk is RiskCode.UNCONFIRMED_LOSS
         is_beside_instance = sighting.rule is rules.WRONG_CONTROL and sighting.ledger.second_instance is not None
-        groups[_Occasion(sighting.rule, is_beside_instance, bool(sighting.ledger.originals))].append(sighting)
+        ledger = sighting.ledger
+        has_stopped = sighting.rule is rules.WRONG_CONTROL and has_stopped_alive(ledger)
+        groups[_Occasion(sighting.rule, is_beside_instance, bool(ledger.originals), has_stopped)].append(sighting)
     for occasion, group in groups.items():
         names = format_list(list(dict.fromkeys(sighting.case_name for sighting in group)), MAX_NAMED_CASES)
         if occasion.rule is rules.OTHER_FORM:
             example = shorten(group[0].records[0].substitute or "")
             yield f"at {names}, the usual record is absent for {_list_losses(group)}"
             yield f"other records have the same ids, such as {example}"
+            if word := group[0].records[0].other_word:
+                yield f"that record differs in the word {shorten(quote_text(word))}"
             yield "check that those are neither error messages nor repetitions"
+            yield "--compare-pattern selects the text that must not change, and --compare id accepts any text"
         elif occasion.has_second_instance:
             yield f"in one run with a second instance, the output lacks {_list_losses(group)}"
             yield f"check the commits at a rebalance, and try {names} again"
@@ -48,6 +55,10 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since copies of the input are also missing if they arrive in small portions"
             yield "check whether the service or --output-command has a deliberate limit"
+        elif occasion.has_stopped:
+            yield f"in the control run of {names}, the service has stopped without any fault"
+            yield f"it stayed alive while further input arrived, and left {_list_losses(group)}"
+            yield "check that it keeps polling after it was idle, and raise --timeout if it only pauses"
         else:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since the output also differs without any fault if the input arrives in parts"

@@ -10,6 +10,7 @@ import trio
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
+from kafkaproto.protocol.releases import release_of
 from mockcontroller.exchange.error_summary import summarize_errors
 from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.peer_client import send_request
@@ -38,6 +39,7 @@ class DirectClient:
     def __init__(self, cluster: Cluster) -> None:
         assert cluster.plan.real_brokers is not None
         self.cluster = cluster
+        self.broker_release = release_of(cluster.plan.real_brokers.version)
         self._settings = cluster.plan.real_brokers.client_properties
 
     @property

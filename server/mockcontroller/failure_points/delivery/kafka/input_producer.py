@@ -87,13 +87,16 @@ class InputProducer:
         return offsets
 
     async def repeat_first_records(self, name: str) -> None:
-        """Append to each partition of a topic a copy of that partition's first record.
+        """Append to each partition of a topic a copy of the first record that the partition still has.
 
         Existing records are repeated because the application is known to accept them.
         """
         topic = self._client.get_topic(name)
+        reader = TopicReader(self._client)
         for index in topic.partitions:
-            chunk, _ = await TopicReader(self._client).read_chunk(topic, index, offset=0)
+            chunk, start_offset = await reader.read_chunk(topic, index, offset=0)
+            if start_offset:
+                chunk, _ = await reader.read_chunk(topic, index, start_offset)
             for first in chunk.records[:1]:
                 first.offset = 0
                 await self._append(name, index, [first])

@@ -7,11 +7,14 @@ it would be with only one of those inputs. The items of a correct application ar
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Iterator, Sequence
 from functools import partial
-from typing import NamedTuple
+from typing import NamedTuple, TypeVar
 
 from mockcontroller.failure_points.delivery.model.fragments import iter_tokens, parse_json
+from mockcontroller.failure_points.delivery.model.links import may_occur_by_chance
+
+_Piece = TypeVar("_Piece")
 
 
 class Item(NamedTuple):
@@ -42,8 +45,25 @@ def split_batch(value: str, ids: Collection[str], read_ids: Callable[[str], list
 
 def _split_lines(value: str, read_ids: Callable[[str], list[str]]) -> list[Item]:
     lines = [(read_ids(line), line) for line in value.splitlines()]
-    header = "\n".join(line for ids, line in lines if not ids)
-    return [Item(ids, f"{header}\n{line}", line) for ids, line in lines if ids]
+    return [Item(ids, "\n".join([*frame, line]), line) for ids, line, frame in frame_pieces(lines)]
+
+
+def frame_pieces(pieces: Sequence[tuple[list[str], _Piece]]) -> list[tuple[list[str], _Piece, list[_Piece]]]:
+    """Return the pieces of a batch that have ids, each with its ids and its *frame*. ``pieces`` has the ids of each.
+
+    The frame consists of pieces without an id: the nearest ones before the piece, such as a header or an action line,
+    and those at the end of the batch.
+    """
+    framed = []
+    nearest: list[_Piece] = []
+    pending: list[_Piece] = []
+    for ids, piece in pieces:
+        if ids:
+            nearest, pending = pending or nearest, []
+            framed.append((ids, piece, nearest))
+        else:
+            pending.append(piece)
+    return [(ids, piece, [*before, *pending]) for ids, piece, before in framed]
 
 
 def _iter_json_items(node: object, ids: Collection[str]) -> Iterator[tuple[object, object]]:
@@ -58,6 +78,9 @@ def _iter_json_items(node: object, ids: Collection[str]) -> Iterator[tuple[objec
                 yield from (([*others, item], element or child) for item, element in _iter_json_items(child, ids))
         return
     names = [name for name, child in node.items() if _has_id(child, ids)] if isinstance(node, dict) else []
+    if isinstance(node, dict):
+        # The number of the batch's elements may equal a small id.
+        names = [name for name in names if not may_occur_by_chance(str(node[name]))]
     if isinstance(node, dict) and len(names) == 1:
         yield from (({**node, names[0]: item}, element) for item, element in _iter_json_items(node[names[0]], ids))
     else:

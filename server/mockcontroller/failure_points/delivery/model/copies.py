@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 class Copy(NamedTuple):
     """A generated input ``record`` that equals its ``original`` apart from its id and its key.
 
-    The record has no partition or offset until the runner writes it.
+    `BacklogLayout` gives the record its partition. The record has no offset until the runner writes it.
     """
 
     record: Input

@@ -20,10 +20,12 @@ def name_route(key: bytes) -> str:
     return "/".join(segment if _FIXED_SEGMENT.fullmatch(segment) else "*" for segment in path.split("/"))
 
 
-def split_request(key: bytes, body: bytes) -> list[Record]:
-    """Return one record for the body of an HTTP request, or one record for each item if the body is a batch.
+def split_request(key: bytes, body: bytes, number: int = 0) -> list[Record]:
+    """Return one record for the body of an HTTP request, or one record for each piece if the body looks like a batch.
 
-    A batch is split because a fault changes which items share a request.
+    A batch is split because a fault changes which items share a request. The ids of the inputs are not known yet, so a
+    piece may also be a header line. Each record has the request's ``number`` as its offset, so that a verdict can join
+    such a piece to the items of its request.
     """
     try:
         items = [item for document in _parse_documents(body) for item in _list_items(document)]
@@ -34,7 +36,7 @@ def split_request(key: bytes, body: bytes) -> list[Record]:
     # may be the new value of the resource that the URL names.
     is_collection = key.startswith(b"POST ") and b"?" not in key and "*" not in name_route(key)
     is_empty_batch = is_collection and not values and body.strip()
-    return [] if is_empty_batch else [Record(value, key=key) for value in values or [body]]
+    return [] if is_empty_batch else [Record(value, key=key, offset=number) for value in values or [body]]
 
 
 def _split_text(body: bytes) -> list[bytes]:

@@ -8,10 +8,16 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 from types import MappingProxyType
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.ledger import Entry
 
 UNDECODABLE_VALUE = b"\xff\xfe\xfdundecodable"
 """A value that is invalid as UTF-8, Avro, Protobuf, a schema registry's frame, and a number of Kafka's serializers."""
+
+_UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
+"""What remains of `UNDECODABLE_VALUE` after an application has decoded it and dropped the invalid bytes."""
 
 Place = tuple[str, int, int]
 """The topic, partition and offset of a record."""
@@ -45,3 +51,8 @@ class InputLog(NamedTuple):
     def may_change_outputs(self) -> bool:
         """Whether a correct application's output may differ from the baseline, for example if it contains offsets."""
         return bool(self.bad_keys or self.deleted or self.has_markers or self.has_repetitions)
+
+
+def quotes_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
+    """Return whether an output record has the key or the value of a bad record."""
+    return entry.key in bad_keys or _UNDECODABLE_WORD in (entry.value or b"")

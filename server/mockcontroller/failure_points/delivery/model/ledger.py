@@ -14,6 +14,7 @@ from functools import cached_property
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.delivery.model.input_log import InputLog, Place
 from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, LINES, Outputs
@@ -51,6 +52,8 @@ class Entry(NamedTuple):
     offset: int = NO_OFFSET
     number: Decimal | None = None
     """With ``--compare last``, the compared value as a number, if that value is one."""
+    batch_ids: frozenset[str] = frozenset()
+    """For an item of an HTTP request, the ids of the inputs in that whole request, if their link is certain."""
 
     @property
     def position(self) -> Position:
@@ -179,7 +182,7 @@ class ServiceStop(NamedTuple):
     remedy: str = ""
     """Advice for the user on what usually helps against this kind of stall."""
     may_go_on: bool = False
-    """Whether a stalled service has fetched all input and still polls, so that further input may make it continue."""
+    """Whether the service has fetched all input and still polls, so that further input may make it continue."""
     was_killed: bool = False
     """Whether the service did not exit in time after SIGTERM."""
     has_late_descendants: bool = False
@@ -257,6 +260,8 @@ class Ledger:
     """The topics that a service goes on writing without input, as for a heartbeat."""
     missing_topics: Collection[str] = ()
     """The topics that the application has asked for, and that do not exist."""
+    awaited_topics: Collection[str] = ()
+    """The missing topics that the application has asked for together with a topic that it reads, as a consumer does."""
     notes: Sequence[str] = ()
     """Sentences about how the runner has adapted to the application."""
     before_rerun: Ledger | None = None
@@ -272,6 +277,7 @@ class Ledger:
     """The Fetch requests whose responses contained records."""
     interventions: Sequence[Intervention] = ()
     has_setup: bool = False
+    broker_release: str = RELEASES[-1]
     latest_remedy: str | None = None
     """How the runner has made a consumer that starts at the latest offset read the input, as a clause for the report.
 
@@ -280,10 +286,13 @@ class Ledger:
     call_logs: Sequence[CallLog] = ()
     """The application's calls to each dependency."""
     http_output: Sequence[Entry] = ()
+    """The pieces of the stored requests to ``--output-http``. The offset of a piece is the number of its request."""
     caller: ClientResult | None = None
     """The result of ``--input-command``. The result has no exit code if that command was still running."""
     accepted_calls: Sequence[Input] = ()
     input_log: InputLog = field(default_factory=InputLog)
+    late_output: Mapping[str, Sequence[Entry]] = field(default_factory=dict)
+    """By output, what the service has written after the runner gave it further input, if the runner did."""
     second_instance: SecondInstanceLog | None = None
     waits_for_batches: bool = False
     """Whether the service is known to leave an incomplete batch uncommitted until more input arrives."""

@@ -13,7 +13,7 @@ from kafkaproto.constants import COORDINATOR_TOPICS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.limits import DEFAULT_TIMEOUT_S
 from mockcontroller.failure_points.cases.points import ALL_FAULTS
-from mockcontroller.failure_points.cases.risks import ALL_RISKS, RiskCode
+from mockcontroller.failure_points.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, RiskCode
 from mockcontroller.failure_points.delivery.model.dependencies import Dependency, parse_dependencies
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
@@ -74,7 +74,7 @@ class DeliverySettings(NamedTuple):
     output_command: str | Sequence[str] | None = None
     """The command that prints the output. A string is split as by a shell."""
     fail_on: Sequence[str] | None = None
-    """The codes of the risks that fail the trial."""
+    """The codes of the risks that fail the trial, besides those that do so by default."""
     input_format: str = "text"
     """The format of the lines in the input file: one of `INPUT_FORMATS`."""
     dependency: Sequence[str] | None = None
@@ -86,7 +86,7 @@ class DeliverySettings(NamedTuple):
     instances: int | None = None
     """The most processes of a service that run at the same time."""
     accept_risk: Sequence[str] | None = None
-    """The codes of the risks that do not fail the trial, although ``fail_on`` includes them."""
+    """The codes of the risks that do not fail the trial, neither by default nor by ``fail_on``."""
 
     @property
     def named_faults(self) -> str | None:
@@ -133,7 +133,7 @@ class DeliverySettings(NamedTuple):
     def fails_on(self, code: RiskCode) -> bool:
         """Whether a risk fails the trial."""
         is_named = not {code, ALL_RISKS}.isdisjoint(self._read_codes("fail_on"))
-        return is_named and code not in self._read_codes("accept_risk")
+        return (is_named or code in FAILING_BY_DEFAULT) and code not in self._read_codes("accept_risk")
 
     def check(self) -> None:
         """Raise `OptionError` if a setting is invalid or would have no effect.
@@ -165,8 +165,6 @@ class DeliverySettings(NamedTuple):
         for code in self._read_codes("accept_risk"):
             if code not in list(RiskCode):
                 raise OptionError(f"--accept-risk {code}: expected one of {', '.join(RiskCode)}")
-        if self.accept_risk and not self.fail_on:
-            raise OptionError(f"--accept-risk requires --fail-on {ALL_RISKS}, without which no risk fails the trial")
 
     def _check_comparison(self) -> None:
         if self.compare not in RECORD_PARTS:

@@ -25,6 +25,8 @@ class Outputs(NamedTuple):
     is_undecided: bool = False
     """Whether the output topics are still to be chosen, from the topics that the application writes in the baseline."""
     has_http: bool = False
+    is_in_work_dir: bool = False
+    """Whether the application and ``--output-command`` both use the directory that the runner removes after a run."""
 
     @property
     def is_external(self) -> bool:
@@ -49,3 +51,8 @@ class Outputs(NamedTuple):
     def label(self, source: str, text: str) -> str:
         """Return a record's text for a report, prefixed with its topic unless that topic is the only output."""
         return text if source in (LINES, HTTP_OUTPUT) or self.sources == [source] else f"topic={source} {text}"
+
+
+def name_outputs(sources: Sequence[str]) -> str:
+    """Return the names of these outputs for a report, separated by commas."""
+    return ", ".join("the lines" if source == LINES else source for source in sources)

@@ -12,7 +12,7 @@ from mockcontroller.failure_points.delivery.kafka.topic_reader import PartitionL
 from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
 from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.subject.input_parts import Parts, add_bad_records, divide_input
-from mockcontroller.failure_points.delivery.subject.input_records import InputRecord, choose_slot
+from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
 
 if TYPE_CHECKING:
     from kafkaproto.records import Record
@@ -20,7 +20,6 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.copies import Copy
     from mockcontroller.failure_points.delivery.model.input_log import Place
     from mockcontroller.failure_points.delivery.model.ledger import Partition
-    from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 
 
 class InputFeed:
@@ -95,13 +94,11 @@ class InputFeed:
                 await self._write(self._producer, name, range(self.part_count, part_count))
         self.part_count = part_count
 
-    async def write_copies(self, name: str, copies: Sequence[Copy], settings: DeliverySettings) -> None:
-        """Append copies of input records to the topic ``name``. Raises as `write_until` does."""
-        partition_count = len(self._partitions[name])
+    async def write_copies(self, name: str, copies: Sequence[Copy]) -> None:
+        """Append copies of input records to their partitions of the topic ``name``. Raises as `write_until` does."""
         copies_by_partition = defaultdict(list)
         for copy in copies:
-            slot = choose_slot(copy.record.entry.key, copy.original.entry.partition, settings)
-            copies_by_partition[slot % partition_count].append(copy)
+            copies_by_partition[copy.record.entry.partition].append(copy)
         for index, own_copies in copies_by_partition.items():
             records = [self._build_copy(name, copy) for copy in own_copies]
             offsets = await self._producer.write_large_batches(name, index, records)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
@@ -25,7 +25,9 @@ from mockcontroller.failure_points.delivery.model.ledger import (
     TopicLog,
     Write,
     collect_acks,
+    count_texts,
 )
+from mockcontroller.failure_points.delivery.model.sources import HTTP_OUTPUT, LINES
 from mockcontroller.failure_points.delivery.observe.traffic import SentBatch
 from mockcontroller.failure_points.delivery.run.skips import find_skipped_records
 from mockcontroller.node.errors import ClusterStateError
@@ -34,6 +36,7 @@ if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topic
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.run.run_state import OutputMark
 
 _UNACKNOWLEDGED_QUIET_S = 0.5
 """How long the topics must stop growing before they are read, if the application writes with acks=0.
@@ -78,6 +81,8 @@ class LedgerBuilder:
         writes = [self._decode_write(batch) for batch in self._traffic.sent]
         rename = self._reader.restore_placeholders
         second = self._run.state.second
+        queries = [_list_topic_names(request) for request in requests if request.api == "Metadata"]
+        read_names = {name for name, _ in self._traffic.fetched}
         ledger = Ledger(
             attempts=attempts,
             faults=faults,
@@ -91,13 +96,15 @@ class LedgerBuilder:
             input_topics=self._run.application.input_topics,
             outputs=self._run.outputs,
             has_refetched=self._traffic.positions.has_refetched(self._run.input_topics),
-            missing_topics=set(map(rename, self._iter_missing_topics(requests))),
+            missing_topics=set(map(rename, self._iter_missing_topics(queries))),
+            awaited_topics=set(map(rename, self._iter_missing_topics(filter(read_names.intersection, queries)))),
             before_rerun=before_rerun,
             commits=[commit._replace(topic=rename(commit.topic)) for commit in self._traffic.commits.effective],
             fetches=[fetch._replace(topic=rename(fetch.topic)) for fetch in self._traffic.fetches],
             deliveries=set(self._traffic.deliveries),
             interventions=self._run.state.interventions,
             has_setup=self._run.application.setup is not None,
+            broker_release=self._client.broker_release,
             call_logs=[endpoint.log for endpoint in self._run.endpoints.values()],
             http_output=[self._reader.read_record(record, partition=0) for record in self._run.http_records],
             caller=self._run.caller.result,
@@ -108,7 +115,8 @@ class LedgerBuilder:
             seconds=trio.current_time() - self._start_time,
         )
         skipped = find_skipped_records(ledger, self._run.arrival, self._run.work_topics)
-        return replace(ledger, input_log=input_log._replace(skipped=skipped))
+        late_output = _select_late_output(ledger, self._run.state.earlier_output)
+        return replace(ledger, input_log=input_log._replace(skipped=skipped), late_output=late_output)
 
     def _build_input_log(self, logs: Mapping[str, TopicLog], offsets: Mapping[Partition, int]) -> InputLog:
         run = self._run
@@ -130,7 +138,7 @@ class LedgerBuilder:
             if run.feed.offsets_at_expiry is None
             else set(self._iter_deleted(run.feed.offsets_at_expiry)),
             has_markers=run.arrival.has_gaps,
-            has_repetitions=run.state.has_further_input,
+            has_repetitions=run.state.earlier_output is not None,
             originals=dict(run.feed.originals),
         )
 
@@ -215,9 +223,22 @@ class LedgerBuilder:
             if is_acknowledged or entry.offset < offsets.get(partition, 0):
                 yield entry.position
 
-    def _iter_missing_topics(self, requests: Sequence[ReceivedRequest]) -> Iterator[str]:
-        for request in requests:
-            if request.api == "Metadata":
-                for topic in getattr(request.body, "topics", None) or ():
-                    if topic.name and self._client.image.topics.find(topic.name) is None:
-                        yield topic.name
+    def _iter_missing_topics(self, queries: Iterable[Collection[str]]) -> Iterator[str]:
+        return (name for names in queries for name in names if self._client.image.topics.find(name) is None)
+
+
+def _select_late_output(ledger: Ledger, mark: OutputMark | None) -> dict[str, list[Entry]]:
+    if mark is None:
+        return {}
+    new_lines = count_texts(ledger.lines) - mark.lines
+    output = {
+        LINES: [line for line in ledger.lines if line.text in new_lines],
+        HTTP_OUTPUT: list(ledger.http_output[mark.piece_count :]),
+    }
+    for write in ledger.writes[mark.batch_count :]:
+        output.setdefault(write.topic, []).extend(write.entries)
+    return output
+
+
+def _list_topic_names(metadata_request: ReceivedRequest) -> list[str]:
+    return [topic.name for topic in getattr(metadata_request.body, "topics", None) or () if topic.name]

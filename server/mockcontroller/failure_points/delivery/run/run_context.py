@@ -138,7 +138,7 @@ class RunContext:
                 self.state.receipts.expect(copies)
                 for topic in dict.fromkeys(copy.record.topic for copy in copies):
                     own_copies = [copy for copy in copies if copy.record.topic == topic]
-                    await self.feed.write_copies(self.workspace.expand(topic), own_copies, self.application.settings)
+                    await self.feed.write_copies(self.workspace.expand(topic), own_copies)
 
     async def read_lines(self) -> list[Entry]:
         """Return the output lines to compare with the baseline, after the application has ended.

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import time
+from collections import Counter
 from collections.abc import AsyncIterator, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, asynccontextmanager, contextmanager
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 import trio
 
@@ -38,6 +39,14 @@ class Trigger(Protocol):
         """Disarm the fault, and release any requests that it holds."""
 
 
+class OutputMark(NamedTuple):
+    """The number of sent batches, the number of pieces of HTTP requests, and the texts of the lines, at one moment."""
+
+    batch_count: int
+    piece_count: int
+    lines: Counter[str]
+
+
 class RunState:
     """The mutable state of one run: its input, its processes and its faults.
 
@@ -51,7 +60,7 @@ class RunState:
         self._traffic = traffic
         self._has_input = False
         self._expects_further_input = expects_further_input
-        self._has_further_input = False
+        self._earlier_output: OutputMark | None = None
         self._receipts: Receipts | None = None
         self._processes: list[ApplicationProcess] = []
         self._attempts: list[Attempt] = []
@@ -79,18 +88,18 @@ class RunState:
         return self._expects_further_input
 
     @property
-    def has_further_input(self) -> bool:
-        """Whether the runner has written the extra input records that follow when the service first seems done."""
-        return self._has_further_input
+    def earlier_output(self) -> OutputMark | None:
+        """How far the output had come when the runner wrote the extra input records, or ``None`` if it has not."""
+        return self._earlier_output
 
     def record_input(self) -> None:
         """Note that the input is in its topics."""
         self._has_input = True
 
-    def record_further_input(self) -> None:
+    def record_further_input(self, earlier_output: OutputMark) -> None:
         """Record that the runner is writing the extra input records, which happens only once in a run."""
         self._expects_further_input = False
-        self._has_further_input = True
+        self._earlier_output = earlier_output
 
     @property
     def receipts(self) -> Receipts | None:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import enum
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import Entry, Ledger, Write, WriteState
@@ -31,10 +31,14 @@ class AcknowledgedRecord(NamedTuple):
 
 
 class Account:
-    """Checks what became of each record that a broker has acknowledged in one run, and collects the run's outputs."""
+    """Checks what became of each record that a broker has acknowledged in one run, and collects the run's outputs.
 
-    def __init__(self, ledger: Ledger) -> None:
+    ``http_items`` replace the pieces of the HTTP requests in the ledger.
+    """
+
+    def __init__(self, ledger: Ledger, http_items: Iterable[Entry] | None = None) -> None:
         self.ledger = ledger
+        self._http_items = list(ledger.http_output if http_items is None else http_items)
         self._contents = {topic: {entry.content for entry in log.entries} for topic, log in ledger.logs.items()}
         self._positions = {topic: {entry.position for entry in log.entries} for topic, log in ledger.logs.items()}
         acknowledged = list(self._iter_acknowledged())
@@ -62,7 +66,7 @@ class Account:
         if topic == LINES:
             return list(self.ledger.lines)
         if topic == HTTP_OUTPUT:
-            return list(self.ledger.http_output)
+            return list(self._http_items)
         log = self.ledger.logs.get(topic)
         if log is None:
             return []

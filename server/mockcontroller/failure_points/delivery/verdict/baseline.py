@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.delivery.model.calls import CallProfile, build_profile
 from mockcontroller.failure_points.delivery.model.copies import TracedOutput
-from mockcontroller.failure_points.delivery.model.input_index import InputIndex
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex, Readings
 from mockcontroller.failure_points.delivery.model.ledger import Input, Ledger, count_texts
 from mockcontroller.failure_points.delivery.model.links import Link, find_link, is_contradicted
 from mockcontroller.failure_points.delivery.model.output import OutputDifference
@@ -25,6 +25,7 @@ from mockcontroller.failure_points.delivery.verdict.last_values import (
     list_last_values,
 )
 from mockcontroller.failure_points.delivery.verdict.output_choice import choose_outputs
+from mockcontroller.failure_points.delivery.verdict.request_items import join_items
 from mockcontroller.failure_points.delivery.verdict.traces import Route, Traces, keep_if_certain
 
 if TYPE_CHECKING:
@@ -49,12 +50,34 @@ class Baseline:
             )
         self.ledgers = (replace(first, outputs=self.outputs), replace(second, outputs=self.outputs))
         self.first, self.second = map(Account, self.ledgers)
+        if self.outputs.has_http:
+            # The links are found in the pieces of the requests, and then decide which pieces are items.
+            self.first, self.second = map(self.build_account, self.ledgers)
         self.has_output_topic = bool(self.outputs.topics)
         self.apis = first.apis | second.apis
         self.reads_input = bool(self.apis & READ_APIS)
         self.has_input = self.reads_input or bool(first.accepted_calls)
         """Whether the runner knows the application's input: the records that it reads, or the calls that it accepts."""
         self.starts_at_latest = second.latest_remedy is not None
+
+    def build_account(self, ledger: Ledger) -> Account:
+        """Return the account of a run, in which each item of a request to ``--output-http`` has an input's id."""
+        if not ledger.http_output:
+            return Account(ledger)
+        link, call_link = (keep_if_certain(links.get(HTTP_OUTPUT)) for links in (self.links, self.call_links))
+        index = InputIndex(link, [*self.list_work(self.ledgers[0]), *self.list_work(ledger)], call_link)
+        return Account(ledger, join_items(ledger.http_output, index, self.settings.compare_pattern))
+
+    @property
+    def judges_any_line(self) -> bool:
+        """Whether only printed lines are judged, and no ``--compare-pattern`` tells results from log messages."""
+        return self.outputs.is_printed and self.settings.compare_pattern is None
+
+    @property
+    def has_filled_named_outputs(self) -> bool:
+        """Whether the user has named outputs, and each of them has records without faults."""
+        named = self.outputs if self.has_named_topics else self.outputs._replace(topics=())
+        return not named.is_printed and all(self.first.outputs[source] for source in named.sources)
 
     @cached_property
     def call_profiles(self) -> dict[str, CallProfile]:
@@ -168,6 +191,30 @@ class Baseline:
         return Traces(self.links, self.call_links, self.list_work(self.first.ledger), self.first.outputs)
 
     @cached_property
+    def readings(self) -> dict[str, Readings]:
+        """The mentions in the records of both runs without faults, for each output and each other written topic."""
+        return {
+            source: index.read_records([*self.first.list_entries(source), *self.second.list_entries(source)])
+            for source, index in self.traces.indexes.items()
+        }
+
+    @cached_property
+    def varying_outputs(self) -> list[str]:
+        """The judged outputs whose two runs without faults differ in their texts, and agree in their ids.
+
+        Such an output has a timestamp, for example, and is compared by its ids without an option.
+        """
+        settings = self.settings
+        if settings.ordered or settings.compares_ids:
+            return []
+        second = ComparedRun(self.second, self)
+        return [source for source in self.outputs.sources if self.is_traced(source) and second.varies(source)]
+
+    def ignores_texts(self, source: str) -> bool:
+        """Return whether a judged output is compared only by the ids of the inputs."""
+        return self.settings.compares_ids or source in self.varying_outputs
+
+    @cached_property
     def routes(self) -> set[Route]:
         """The distinct routes of the inputs in the first run without faults.
 
@@ -247,9 +294,10 @@ class Baseline:
 
 
 def _build_agreement(first: Ledger, second: Ledger, settings: DeliverySettings) -> Callable[[str], bool]:
-    """Return a function that tells whether the two runs without faults have the same records in a written topic.
+    """Return a function that tells whether the two runs without faults agree on a written topic.
 
-    Only a topic on which both runs agree can be judged.
+    The runs agree if they have the same records there, or the same ids in a topic that the application does not
+    read. Only such a topic can be judged.
     """
     outputs = Outputs(sorted({*first.other_topics, *second.other_topics}))
     baseline = Baseline(replace(first, outputs=outputs), replace(second, outputs=outputs), settings)
@@ -259,6 +307,9 @@ def _build_agreement(first: Ledger, second: Ledger, settings: DeliverySettings) 
         expected = baseline.first.outputs[topic]
         if settings.compares_last:
             return have_equal_last_values(expected, baseline.second.outputs[topic])
+        # A fault changes which inputs pass through a retry topic, and with which error.
+        if topic in first.fetched and topic in baseline.varying_outputs:
+            return False
         if not expected or (settings.compares_ids and not baseline.is_traced(topic)):
             return False
         return not any(baseline.compare_texts(topic, baseline.second)) or compare_second().compare(topic).is_equal

@@ -13,7 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.fragments import FragmentPath, iter_fragments
-from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
+from mockcontroller.failure_points.delivery.model.input_log import quotes_bad_record
 from mockcontroller.failure_points.delivery.model.output import mask_numbers
 
 if TYPE_CHECKING:
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.verdict.differences import Change
     from mockcontroller.failure_points.delivery.verdict.evidence import Evidence
 
-_UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
-"""What remains of `UNDECODABLE_VALUE` after an application has decoded it and dropped the invalid bytes."""
 _SAMPLE_SIZE = 500
 
 
@@ -49,12 +47,15 @@ def find_allowed_changes(source: str, evidence: Evidence) -> AllowedChanges:
     index = run.traces.indexes[source]
     bad_keys = run.ledger.input_log.bad_keys
     altered = [
-        change for change in select_altered(changes, source, run) if not _quotes_bad_record(change.actual, bad_keys)
+        change for change in select_altered(changes, source, run) if not quotes_bad_record(change.actual, bad_keys)
     ]
+    # A record with other words is judged as a missing record, so the case still counts.
+    substitutes = {record.substitute for record in comparison.missing}
+    is_altered = any(change.actual.text not in substitutes for change in altered)
     # A batch may include whatever the application makes of a bad record.
     has_batches = any(len(index.find_ids(entry)) > 1 for entry in run.baseline.first.outputs[source])
     texts = Counter(change.actual.text for change in changes)
-    return AllowedChanges(texts, (altered or changes)[0].actual.text, is_unchecked=bool(altered) and not has_batches)
+    return AllowedChanges(texts, (altered or changes)[0].actual.text, is_unchecked=is_altered and not has_batches)
 
 
 def find_untraced_change(source: str, evidence: Evidence) -> str | None:
@@ -101,9 +102,4 @@ def _list_copied_paths(output: Entry, index: InputIndex) -> set[FragmentPath]:
 
 
 def _shows_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
-    return bool(bad_keys) and (entry.value is None or _quotes_bad_record(entry, bad_keys))
-
-
-def _quotes_bad_record(entry: Entry, bad_keys: Collection[bytes]) -> bool:
-    """Return whether an output record has the key or the value of a bad record."""
-    return entry.key in bad_keys or _UNDECODABLE_WORD in (entry.value or b"")
+    return bool(bad_keys) and (entry.value is None or quotes_bad_record(entry, bad_keys))

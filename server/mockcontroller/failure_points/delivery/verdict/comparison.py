@@ -15,8 +15,14 @@ from mockcontroller.failure_points.delivery.model.output import OutputDifference
 from mockcontroller.failure_points.delivery.model.sources import HTTP_OUTPUT
 from mockcontroller.failure_points.delivery.verdict.accepted_calls import list_unaccepted_calls
 from mockcontroller.failure_points.delivery.verdict.differences import Change, Comparison, MissingRecord
-from mockcontroller.failure_points.delivery.verdict.id_comparison import IdTerms, compare_ids, select_without_id
+from mockcontroller.failure_points.delivery.verdict.id_comparison import (
+    IdTerms,
+    collect_elements,
+    compare_ids,
+    select_without_id,
+)
 from mockcontroller.failure_points.delivery.verdict.replays import allow_for_replays
+from mockcontroller.failure_points.delivery.verdict.rewordings import add_reworded_records
 from mockcontroller.failure_points.delivery.verdict.traces import Traces
 
 if TYPE_CHECKING:
@@ -41,17 +47,47 @@ class ComparedRun:
         self.unaccepted_calls = list_unaccepted_calls(self.ledger, baseline)
         self.inputs = [*self.ledger.inputs, *self.removed_inputs, *self.unaccepted_calls]
         self.work = [record for record in self.inputs if record.topic in baseline.work_topics]
-        self.traces = Traces(baseline.links, baseline.call_links, self.work, account.outputs)
+        self.traces = Traces(baseline.links, baseline.call_links, self.work, account.outputs, baseline.readings)
 
     def compare(self, source: str) -> Comparison:
         """Return how one judged output of this run differs from the same output in the baseline."""
-        comparison = self._compare_records(source)
+        comparison = self._compare_records(source, ignores_texts=self.baseline.ignores_texts(source))
         if source == HTTP_OUTPUT and self.baseline.settings.forwards_http and comparison.unexpected:
             actual, expected = self.account.outputs[source], self.baseline.first.outputs[source]
-            return allow_for_replays(comparison, actual, expected, self.traces.indexes[source])
-        return comparison
+            comparison = allow_for_replays(comparison, actual, expected, self.traces.indexes[source])
+        return add_reworded_records(source, comparison, self)
 
-    def _compare_records(self, source: str) -> Comparison:
+    def varies(self, source: str) -> bool:
+        """Return whether an output has other texts than in the baseline, but has each id as often as there.
+
+        The ids of the inputs that wait for a full batch may differ.
+        """
+        by_ids = self._compare_records(source, ignores_texts=True)
+        waiting = set(self.baseline.list_uncommitted(self.ledger)) if self.baseline.waiting_inputs else set()
+        if by_ids.duplicated or self.find_new_ids(source) or any(each.origin not in waiting for each in by_ids.missing):
+            return False
+        by_texts = self._compare_records(source, ignores_texts=False)
+        has_other_texts = by_texts.unexpected or by_texts.duplicated or len(by_texts.missing) > len(by_ids.missing)
+        return bool(has_other_texts) or self._has_other_elements(source)
+
+    def find_new_ids(self, source: str) -> frozenset[str]:
+        """Return the ids that an output has only in this run, except for those of copies and of waiting inputs."""
+        index = self.traces.indexes[source]
+        new_ids = index.find_ids(*self.account.outputs[source]) - index.find_ids(*self.baseline.first.outputs[source])
+        terms = self.build_terms(source, ignores_texts=True)
+        return new_ids.difference(terms.optional_ids, terms.original_ids or ())
+
+    def _has_other_elements(self, source: str) -> bool:
+        """Return whether the element of an input differs from the baseline, in batches that are grouped differently."""
+        if self.baseline.settings.compare_pattern is not None:
+            return False
+        usual, actual = (
+            collect_elements(account.outputs[source], self.traces.indexes[source])
+            for account in (self.baseline.first, self.account)
+        )
+        return any(usual[text] != actual[text] for text in usual.keys() & actual.keys())
+
+    def _compare_records(self, source: str, *, ignores_texts: bool) -> Comparison:
         index = self.traces.indexes[source]
         if not index.has_link and self.ledger.originals:
             # The runner has generated copies of the input, and no baseline shows which texts those copies cause. The
@@ -63,7 +99,6 @@ class ComparedRun:
             return Comparison(missing, difference.duplicated, difference.unexpected)
         actual = self.account.outputs[source]
         expected = self.baseline.first.outputs[source]
-        ignores_texts = self.baseline.settings.compares_ids
         comparison = compare_ids(source, actual, expected, index, self.build_terms(source, ignores_texts=ignores_texts))
         # Skip the records without an id, such as totals: generated inputs change each total, and no baseline shows the
         # right value.
@@ -84,7 +119,9 @@ class ComparedRun:
         optional_ids = {text for record in self.baseline.waiting_inputs for text in usual_ids.get(record, ())}
         optional_ids.update(copy_id for copy_id, original_id in original_ids.items() if original_id in optional_ids)
         # A batch may include whatever the application makes of a bad record.
-        return IdTerms(ignores_texts, original_ids, optional_ids, allows_any_words=bool(self.ledger.input_log.bad_keys))
+        allows_any_words = bool(self.ledger.input_log.bad_keys)
+        second = self.baseline.second.list_entries(source)
+        return IdTerms(ignores_texts, original_ids, optional_ids, allows_any_words, second)
 
     def build_missing_records(self, source: str, texts: Counter[str], first_number: int = 0) -> list[MissingRecord]:
         """Return a `MissingRecord` without ids for each of these texts, numbered from ``first_number``."""

@@ -48,8 +48,9 @@ class DeadLetters:
         build_search = partial(ValueSearch, has_default_input=baseline.settings.input is None)
         self._gains: dict[str, ValueSearch] = {}
         self._usual: dict[str, ValueSearch] = {}
+        usual = baseline.first.ledger
         self._committed = account.ledger.committed
-        self._read_topics = {*account.ledger.fetched, *baseline.first.ledger.fetched}
+        self._read_topics = {*account.ledger.fetched, *usual.fetched, *usual.awaited_topics}
         self._found: dict[bytes, list[DeadLetter]] = {}
         has_failure = account.ledger.has_failed_write or bool(account.ledger.input_log.bad_keys)
         for topic in topics if has_failure else ():

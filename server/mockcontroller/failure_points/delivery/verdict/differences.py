@@ -37,6 +37,8 @@ class MissingRecord(NamedTuple):
     """Whether the record is probably a total: it has no id, and each input has another record in the same output."""
     substitute: str | None = None
     """The text of another record that has the missing ids, but may be only an error message or a repetition."""
+    other_word: str | None = None
+    """A word in which ``substitute`` differs from the usual records of the input, if that is the reason for doubt."""
     rule: Rule | None = None
     """The first rule in `rules` that covers this record, or ``None`` if no rule does."""
 

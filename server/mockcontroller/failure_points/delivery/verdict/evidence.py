@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.verdict.dead_letters import DeadLetters, LetterClaims
 from mockcontroller.failure_points.delivery.verdict.differences import Comparison, MissingRecord, count_missing
+from mockcontroller.failure_points.delivery.verdict.passes import Passes
 from mockcontroller.failure_points.delivery.verdict.skips import Skips
 from mockcontroller.failure_points.delivery.verdict.stops import find_stop_risk
 
@@ -43,8 +44,13 @@ class Evidence:
         """
         self.stop_risk = find_stop_risk(run.ledger, run.baseline)
         self.skips: Skips = Skips(run)
+        self.passes: Passes = Passes(run)
         # A topic that gets dead letters without faults too may be among the judged outputs.
-        grown_outputs = [source for source, comparison in comparisons.items() if comparison.unexpected]
+        grown_outputs = [
+            source
+            for source, comparison in comparisons.items()
+            if comparison.unexpected or (run.baseline.ignores_texts(source) and run.find_new_ids(source))
+        ]
         topics = [*run.ledger.other_topics, *(topic for topic in grown_outputs if topic in run.ledger.outputs.topics)]
         self.dead_letters = DeadLetters(run.account, run.baseline, topics if comparisons else ())
         self.claims = LetterClaims(run, self.dead_letters)

@@ -75,6 +75,8 @@ class Findings(NamedTuple):
 
     A stop or a skip leaves the whole output incomplete, and so explains any other difference from the baseline.
     """
+    has_stopped_short: bool = False
+    """Whether a service has stopped before all the missing records that no rule covers, and so has lost none yet."""
 
     @property
     def has_uncovered_record(self) -> bool:
@@ -152,7 +154,13 @@ def compare_with_baseline(
         uncompared=tuple(text for comparison in comparisons.values() for text in comparison.uncompared),
         unchecked_requests=tuple(text for each in comparisons.values() for text in each.unchecked_requests),
         interruption=_find_interruption(evidence, fates, has_unexpected=bool(unexpected)),
+        has_stopped_short=not unstored and _has_stopped_short(evidence, fates),
     )
+
+
+def _has_stopped_short(evidence: Evidence, fates: Fates) -> bool:
+    records = [record for record in fates.select_covered(None) if not record.is_summary]
+    return evidence.baseline.settings.service and bool(records) and evidence.passes.has_stopped_before(records)
 
 
 def _find_unstored(account: Account) -> Counter[str]:
@@ -188,7 +196,7 @@ def _find_duplicates(evidence: Evidence) -> tuple[Counter[str], bool]:
     if ledger.before_rerun is not None and not baseline.settings.service:
         # What a command repeats in the rerun is no duplicate, since the runner started that rerun unasked. The rerun of
         # a service does count, since a service is restarted in production too.
-        run = ComparedRun(Account(ledger.before_rerun), baseline)
+        run = ComparedRun(baseline.build_account(ledger.before_rerun), baseline)
         comparisons = {source: run.compare(source) for source in comparisons}
     duplicated = _merge({source: comparison.duplicated for source, comparison in comparisons.items()}, ledger)
     if baseline.has_input:

@@ -8,7 +8,8 @@ credit, so a mention that the baseline has too meets only the identical need.
 Grouping the inputs differently can change the text around an id, so a mention with a new context may meet any open need
 of its id. If only the text around the elements of a batch is new, the mention meets only a need with the same element.
 All repetitions of a mention stand for the same need, again so that a repetition cannot hide a loss. If the baseline has
-a record with exactly the same ids, no regrouping explains the new text, and the record is unexpected.
+a record with exactly the same ids, no regrouping explains the new text, and the record is unexpected. The exception is
+a new text around the usual elements, unless both runs without faults have this batch, which shows a stable text.
 
 The id may be outside the compared text, as in a header. A record without an id then counts as the baseline's record
 with the same text, since the user has chosen to compare nothing else.
@@ -46,6 +47,8 @@ class IdTerms(NamedTuple):
 
     Otherwise such a record is suspected to be an error message.
     """
+    second: Sequence[Entry] | None = None
+    """The records of the second run without faults, if they may be grouped differently than the expected ones."""
 
 
 class _Use(enum.Enum):
@@ -67,7 +70,9 @@ def compare_ids(
     ignored = set(select_without_id(actual, expected, index))
     entries = [entry for entry in actual if entry not in ignored]
     if terms.ignores_texts:
-        entries = list(filter(index.list_mentions, entries))
+        # A tombstone deletes its key, so it is no other form of a record with a value.
+        has_tombstones = not all(entry.value for entry in expected)
+        entries = [entry for entry in entries if index.list_mentions(entry) and (entry.value or has_tombstones)]
     return _IdComparison(source, index, expected, terms).compare(entries)
 
 
@@ -80,6 +85,16 @@ def select_without_id(entries: Sequence[Entry], expected: Sequence[Entry], index
     texts = {entry.text for entry in expected if index.list_mentions(entry)}
     texts.difference_update(entry.text for entry in expected if not index.list_mentions(entry))
     return [entry for entry in entries if not index.list_mentions(entry) and entry.text not in texts]
+
+
+def collect_elements(entries: Sequence[Entry], index: InputIndex) -> dict[str, set[str]]:
+    """Return, for each id that is in a batch of these records, the elements of the batches that have this id."""
+    elements = defaultdict(set)
+    for entry in entries:
+        for mention in index.list_mentions(entry):
+            if mention.element != mention.text:
+                elements[mention.id].add(mention.element)
+    return elements
 
 
 def _copy_need(need: Mention, copy_id: str) -> Mention:
@@ -123,6 +138,8 @@ class _IdComparison:
         If so, a tombstone cannot count as another form of such a record, since a tombstone deletes its key.
         """
         self._expect(expected)
+        second = expected if terms.second is None else terms.second
+        self._stable_batches = set(map(self._find_batch_ids, expected)) & set(map(self._find_batch_ids, second))
 
     def compare(self, actual: Sequence[Entry]) -> Comparison:
         """Return how these records differ from the expected ones."""
@@ -171,6 +188,9 @@ class _IdComparison:
 
     def _list_ids(self, entry: Entry) -> tuple[str, ...]:
         return tuple(sorted(mention.id for mention in self._index.list_mentions(entry)))
+
+    def _find_batch_ids(self, entry: Entry) -> frozenset[str]:
+        return entry.batch_ids or self._index.find_ids(entry)
 
     def _list_mentions(self, entry: Entry) -> list[Mention]:
         mentions = self._index.list_mentions(entry)
@@ -221,7 +241,7 @@ class _IdComparison:
         return max(needs, key=lambda need: self._mask(self._usual_by_need[need].text) == self._mask(entry.text))
 
     def _add_new_record(self, entry: Entry, mentions: Sequence[Mention], *, is_repeated: bool) -> None:
-        usual = self._usual_by_ids.get(self._list_ids(entry))
+        usual = self._find_counterpart(entry, mentions)
         uses = [(mention, self._stand_in(mention, entry, is_change=usual is not None)) for mention in mentions]
         met_needs = [self._stand_ins[mention] for mention, use in uses if use is _Use.MEETS_NEED]
         surplus_ids = {mention.id for mention, use in uses if use is _Use.SURPLUS}.difference(self._terms.optional_ids)
@@ -243,6 +263,16 @@ class _IdComparison:
         for mention, use in uses:
             if use is _Use.MEETS_NEED and mention.id not in self._original_ids and self._may_repeat(mention, entry):
                 self._substitutes[self._stand_ins[mention]] = entry.text
+
+    def _find_counterpart(self, entry: Entry, mentions: Sequence[Mention]) -> Entry | None:
+        """Return the baseline's record from which a record must not differ, or ``None`` if it may be regrouped."""
+        has_usual_elements = all(
+            any(need.element == mention.element for need in self._needs_by_id.get(mention.id, ()))
+            for mention in mentions
+        )
+        if has_usual_elements and self._find_batch_ids(entry) not in self._stable_batches:
+            return None
+        return self._usual_by_ids.get(self._list_ids(entry))
 
     def _may_repeat(self, mention: Mention, entry: Entry) -> bool:
         """Return whether a mention in a regrouped record may only repeat what another record has delivered for that id.

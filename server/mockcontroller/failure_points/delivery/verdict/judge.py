@@ -1,7 +1,7 @@
 """Gives a run its outcome, and decides whether that outcome is wrong.
 
-Only the table in `rules` decides on a missing record. This module adds how the application has ended, and the records
-that are unexpected, reordered or duplicated.
+The table in `rules` decides whether a missing record is wrong. This module adds how the application has ended, and the
+records that are unexpected, reordered or duplicated.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline, *, has_wrong_contr
     ``has_wrong_control`` means that the *control* has differed from the baseline too. The control is a run that gets
     the input in the same parts, without any fault.
     """
-    account = Account(ledger)
+    account = baseline.build_account(ledger)
     if case:
         findings = compare_with_baseline(account, baseline, case, has_wrong_control=has_wrong_control)
     else:
@@ -71,6 +71,8 @@ def _decide(
     ledger = account.ledger
     if findings.has_uncovered_record:
         outcome = Outcome.LOST if findings.has_loss else Outcome.UNEXPECTED
+        if findings.has_stopped_short:
+            outcome = Outcome.HUNG
         return Verdict(outcome, is_wrong=True, account=account, findings=findings)
     if has_wrong_control:
         return Verdict(Outcome.NOT_MET, is_wrong=False, account=account, findings=findings)

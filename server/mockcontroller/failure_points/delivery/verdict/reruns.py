@@ -10,15 +10,16 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.cases.broker_apis import CONSUMER_APIS
+from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.model.ledger import Ledger, StopReason, count_texts
-from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.findings import compare_with_baseline
-from mockcontroller.failure_points.delivery.verdict.judge import has_endless_fault
+from mockcontroller.failure_points.delivery.verdict.judge import Verdict, has_endless_fault
 from mockcontroller.failure_points.delivery.verdict.stops import only_retries_bad_records
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 
@@ -27,7 +28,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
 
     Such a rerun is needed if records are missing or changed, or if a service has stalled.
     """
-    findings = compare_with_baseline(Account(ledger), baseline)
+    findings = compare_with_baseline(baseline.build_account(ledger), baseline)
     if (findings.interruption and not findings.has_uncovered_record) or only_retries_bad_records(
         ledger, findings.fates
     ):
@@ -41,7 +42,8 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     if is_wrong_already or (exit_code == 0 and _has_had_its_restart(ledger, baseline)):
         return False
     # A restart may also complete a total, or replace a provisional record.
-    has_other_texts = findings.has_uncovered_record or findings.has_replaced_record
+    has_substitute = any(record.substitute for record in findings.fates.missing)
+    has_other_texts = findings.has_uncovered_record or findings.has_replaced_record or has_substitute
     has_unusual_backlog = baseline.is_backlog_unusual(ledger) and findings.fates.lacks_required_record
     return bool(findings.difference.lost) or has_other_texts or has_unusual_backlog
 
@@ -71,14 +73,14 @@ def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
     has_left_input = is_group_member and earlier.has_unread_records and not earlier.has_failed_write
     if has_died or has_left_input:
         return set()
-    lost = compare_with_baseline(Account(earlier), baseline).fates.select_missing(Fate.LOST)
+    lost = compare_with_baseline(baseline.build_account(earlier), baseline).fates.select_missing(Fate.LOST)
     return list_rewritten_outputs(ledger, baseline) & {record.source for record in lost}
 
 
 def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
     """Return the outputs to which the rerun alone has written as much as a whole run without faults does."""
-    before = Account(ledger.before_rerun or ledger)
-    after = Account(ledger)
+    before = baseline.build_account(ledger.before_rerun or ledger)
+    after = baseline.build_account(ledger)
     rewritten = set()
     for source in baseline.links:
         added = _count_results(after, source, baseline) - _count_results(before, source, baseline)
@@ -102,10 +104,12 @@ def _count_results(account: Account, source: str, baseline: Baseline) -> Counter
     return results
 
 
-def may_skip_records(ledger: Ledger) -> bool:
-    """Return whether the service seemed stalled before the rerun, but had fetched all input and was still polling.
+def may_skip_records(ledger: Ledger, verdict: Verdict) -> bool:
+    """Return whether the service seemed stalled before any rerun, but had fetched all input and was still polling.
 
     Further input might make such a service continue, and commit offsets past records that it has not delivered.
     """
-    stop = None if ledger.before_rerun is None else ledger.before_rerun.stop
-    return stop is not None and stop.may_go_on
+    stop = (ledger.before_rerun or ledger).stop
+    if stop is None or not stop.may_go_on:
+        return False
+    return verdict.outcome is Outcome.HUNG if verdict.is_wrong else stop.reason is StopReason.STALLED

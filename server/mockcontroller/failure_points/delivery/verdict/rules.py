@@ -1,6 +1,8 @@
-"""The table of every rule by which a missing record does not make a case wrong.
+"""The table of the rules by which a missing record does not make a case wrong.
 
-A record is *missing* if an output has the record in the two runs without faults, and lacks it in the judged run.
+A record is *missing* if an output has the record in the two runs without faults, and lacks it in the judged run. The
+table sees only the records that the comparison has found missing. The comparison has its own reasons to accept an
+absent record, for example if the record's inputs are in other batches. The docstring of the package lists them.
 
 An output has a *certain link* if its records repeat an id of their inputs, such as an order number. The input of a
 missing record is then *known*, and the record is missing if its id does not arrive, however the ids are batched. In any
@@ -11,7 +13,7 @@ If no rule covers a missing record, the record is lost and the case is wrong. A 
 and not stored is always lost, whatever the rules say.
 
 A rule without a risk relies on a fact of the run. A rule that guesses has a risk, which the report shows, and which
-fails the trial only with ``--fail-on``. So a case can have the outcome ``lost`` and not be wrong.
+may fail the trial. So a case can have the outcome ``lost`` and not be wrong.
 
 A *dead letter* is a record that another topic has gained after a failed write or a bad record, and that contains the
 whole value of an input or of a missing record. A *bad record* is a tombstone or an undecodable record in the input.
@@ -34,7 +36,11 @@ from mockcontroller.failure_points.delivery.verdict.changes import find_untraced
 from mockcontroller.failure_points.delivery.verdict.dead_letters import LetterKind
 from mockcontroller.failure_points.delivery.verdict.fates import Fate
 from mockcontroller.failure_points.delivery.verdict.output_choice import is_state_topic
-from mockcontroller.failure_points.delivery.verdict.stops import has_stopped_without_offsets, may_hold_committed_record
+from mockcontroller.failure_points.delivery.verdict.stops import (
+    has_stopped_alive,
+    has_stopped_without_offsets,
+    may_hold_committed_record,
+)
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Input
@@ -116,7 +122,7 @@ def _select_behind_stop(records: Records, evidence: Evidence, risk: RiskCode) ->
 def _select_in_wrong_control(records: Records, evidence: Evidence) -> Records:
     if not evidence.has_wrong_control:
         return []
-    if not evidence.is_unfinished:
+    if not evidence.is_unfinished or has_stopped_alive(evidence.ledger):
         return records
     return [record for record in records if record.origin and evidence.ledger.is_committed(record.origin)]
 
@@ -124,6 +130,9 @@ def _select_in_wrong_control(records: Records, evidence: Evidence) -> Records:
 def _select_unfinished(records: Records, evidence: Evidence) -> Records:
     if evidence.stop_risk is RiskCode.BAD_RECORD:
         return [record for record in records if may_hold_committed_record(record, evidence.ledger, evidence.baseline)]
+    if evidence.is_unfinished and evidence.ledger.originals and not evidence.passes.has_commits:
+        # A service without commits seems to stall as long as any copy of a backlog is missing.
+        return [record for record in records if not evidence.passes.includes(record)]
     return records if evidence.is_unfinished else []
 
 
@@ -263,13 +272,13 @@ OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="The input's id has reached the output, but in a record that combines the inputs differently than "
-    "without faults. That record has new text, such as `failed to process A7001`, so it may be an error "
-    "message. Or the input needs several results, and that record does not show whether each of them has "
-    "arrived.",
+    condition="The input's id has reached the output, but in a record that may be an error message, such as `failed "
+    "to process A7001`. That record combines the inputs differently than without faults, and has new words. Or the "
+    "output varies or the case is `bad-record`, and the record has other words than without faults. The rule also "
+    "applies if the input needs several results, and a record does not show whether each of them has arrived.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
-"""New words raise this doubt only if the input of the run had no bad record."""
+"""`rewordings` has the conditions for an output that varies, and for a run with a bad record."""
 QUIET_AT_BAD_RECORD = Rule(
     "quiet-at-bad-record",
     fate=Fate.LOST,
@@ -286,10 +295,10 @@ WRONG_CONTROL = Rule(
     risk=RiskCode.UNCONFIRMED_LOSS,
     condition="The output also differs in [a control run](situations.md#why-does-a-situation-not-count), which gets "
     "the input in the same parts and no fault. So the fault is not the cause, and the case is `not-met`. "
-    "The service may drop late records on purpose.",
+    "The service may drop late records on purpose, or may have stopped without any fault.",
     select=_select_in_wrong_control,
 )
-"""If the run has failed or hung, this rule covers only committed inputs."""
+"""If the service has exited with an error, this rule covers only committed inputs."""
 UNFINISHED = Rule(
     "unfinished",
     fate=Fate.LOST,

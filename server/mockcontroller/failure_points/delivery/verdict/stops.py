@@ -51,6 +51,12 @@ def _has_stopped(ledger: Ledger) -> bool:
     return ledger.stop.reason is StopReason.STALLED
 
 
+def has_stopped_alive(ledger: Ledger) -> bool:
+    """Return whether a service stayed alive without finishing its input, and is not known to wait for a full batch."""
+    reason = None if ledger.stop is None else ledger.stop.reason
+    return reason is StopReason.STALLED or (reason is StopReason.UNCOMMITTED and not ledger.waits_for_batches)
+
+
 def only_retries_bad_records(ledger: Ledger, fates: Fates) -> bool:
     """Return whether a service never becomes idle after a bad record, but has delivered and committed everything else.
 

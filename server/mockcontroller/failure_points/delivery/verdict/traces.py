@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from typing import TYPE_CHECKING
 
-from mockcontroller.failure_points.delivery.model.input_index import InputIndex
+from mockcontroller.failure_points.delivery.model.input_index import InputIndex, Readings
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
@@ -21,6 +21,8 @@ class Traces:
     ``indexes`` has an `InputIndex` for each output that uses only certain links, and a verdict depends on those alone.
     ``likely_indexes`` also uses the uncertain links. So does ``routes``, which has the `Route` of each input that can
     be traced. The uncertain links let a report name an input that probably lacks its output.
+
+    ``known`` has the mentions in the baseline's records, for each output.
     """
 
     def __init__(
@@ -29,15 +31,17 @@ class Traces:
         call_links: Mapping[str, Link],
         inputs: Sequence[Input],
         outputs: Mapping[str, Sequence[Entry]],
+        known: Mapping[str, Readings] | None = None,
     ) -> None:
         self.indexes: dict[str, InputIndex] = {}
         self.likely_indexes: dict[str, InputIndex] = {}
         for source, link in links.items():
             call_link = call_links.get(source)
             certain_link, certain_call_link = keep_if_certain(link), keep_if_certain(call_link)
-            self.indexes[source] = self.likely_indexes[source] = InputIndex(link, inputs, call_link)
-            if (certain_link, certain_call_link) != (link, call_link):
-                self.indexes[source] = InputIndex(certain_link, inputs, certain_call_link)
+            index = InputIndex(certain_link, inputs, certain_call_link, (known or {}).get(source))
+            is_certain = (certain_link, certain_call_link) == (link, call_link)
+            self.indexes[source] = index
+            self.likely_indexes[source] = index if is_certain else InputIndex(link, inputs, call_link)
         self.routes = self._find_routes(inputs, outputs)
 
     def has_output(self, record: Input) -> bool:

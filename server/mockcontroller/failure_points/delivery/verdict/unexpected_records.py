@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.ledger import count_texts
 from mockcontroller.failure_points.delivery.verdict import rules
-from mockcontroller.failure_points.delivery.verdict.acknowledgements import Account
 from mockcontroller.failure_points.delivery.verdict.changes import AllowedChanges, find_allowed_changes, select_altered
 
 if TYPE_CHECKING:
@@ -46,7 +45,7 @@ def judge_new_records(source: str, evidence: Evidence, fates: Fates) -> NewRecor
     if ledger.before_rerun is not None and not run.baseline.has_input:
         # In the rerun, a job may go on with new work, such as the next page of an outbox. So only the records from
         # before the rerun count.
-        texts &= run.baseline.compare_texts(source, Account(ledger.before_rerun)).unexpected
+        texts &= run.baseline.compare_texts(source, run.baseline.build_account(ledger.before_rerun)).unexpected
     if _may_be_early_results(texts, source, run):
         texts = Counter()
     if ledger.input_log.bad_keys or ledger.input_log.deleted:

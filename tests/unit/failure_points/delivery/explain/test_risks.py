@@ -1,6 +1,7 @@
 """The risks of a trial, and how each report shows them."""
 
 import json
+from dataclasses import replace
 from xml.etree import ElementTree
 
 import pytest
@@ -16,11 +17,12 @@ from mockcontroller.failure_points.report.junit import write_junit
 from mockcontroller.failure_points.report.page import write_page
 from mockcontroller.failure_points.report.redaction import Redactor
 from tests.unit.docs.console import ROOT
-from tests.unit.failure_points.delivery.runs import build_baseline, build_run
+from tests.unit.failure_points.delivery.runs import build_baseline, build_entries, build_run
 
 pytest_plugins = ["pytester"]
 
 FILTER = build_run("ab", inputs=["a", "b", "<b>wonderland"])
+HIDING_RISKS = {"unconfirmed-loss", "unchecked-dead-letter", "default-input", "printed-lines"}
 
 
 def build_report(run, **settings):
@@ -43,7 +45,9 @@ def write_topics(**topics):
         pytest.param(build_run("xy", inputs="abc"), ["no-output"], id="untraceable filter"),
         pytest.param(write_topics(audit="abc", invoices="ab"), ["no-output"], id="one of two outputs"),
         pytest.param(build_run("ab", inputs="abc", topics={"audit": "abc"}), ["no-output"], id="only in an audit log"),
-        pytest.param(build_run("abc", inputs="abc", prints=True), ["unreached-output"], id="printed lines"),
+        pytest.param(
+            build_run("abc", inputs="abc", prints=True), ["unreached-output", "printed-lines"], id="printed lines"
+        ),
         pytest.param(build_run("abc", inputs="abc", latest_remedy="it waited"), ["latest"], id="latest"),
     ],
 )
@@ -53,10 +57,42 @@ def test_run_without_faults_shows_its_risks(run, codes):
 
 @pytest.mark.parametrize(
     ("fail_on", "codes"),
-    [(None, []), (["latest"], []), (["latest", "no-output"], ["no-output"]), (["all"], ["no-output", "default-input"])],
+    [(None, []), (["latest"], []), (["latest", "no-output"], ["no-output"]), (["all"], ["no-output"])],
 )
-def test_only_the_named_risks_fail(fail_on, codes):
-    assert [risk.code for risk in build_report(FILTER, input=None, fail_on=fail_on).failing_risks] == codes
+def test_risk_that_hides_no_loss_fails_only_if_it_is_named(fail_on, codes):
+    assert [risk.code for risk in build_report(FILTER, fail_on=fail_on).failing_risks] == codes
+
+
+@pytest.mark.parametrize(
+    ("outputs", "fails"),
+    [
+        pytest.param(Outputs(is_undecided=True), True, id="all of it goes to a dead letter topic"),
+        pytest.param(Outputs(["errors", "invoices"]), True, id="a named topic is empty"),
+        pytest.param(Outputs(["errors"]), False, id="the named topic has records"),
+        pytest.param(Outputs(has_command=True, is_undecided=True), False, id="the command prints lines"),
+    ],
+)
+def test_default_input_fails_unless_each_named_output_has_records(outputs, fails):
+    run = build_run("", inputs="123", topics={"errors": "123"}, outputs=outputs, lines=build_entries("123"))
+
+    risks = build_report(run, input=None).risks
+
+    assert [(risk.fails, "--input" in risk.message) for risk in risks if risk.code == "default-input"] == (
+        [(True, True)] if fails else []
+    )
+
+
+@pytest.mark.parametrize(
+    ("settings", "codes"),
+    [({}, ["printed-lines"]), ({"compare_pattern": "."}, []), ({"accept_risk": ["printed-lines"]}, [])],
+)
+def test_printed_lines_are_no_evidence_unless_a_pattern_selects_them(settings, codes):
+    run = build_run([f"received {each}" for each in ("A7001", "A7002")], inputs=["A7001", "A7002"], prints=True)
+
+    risks = build_report(run, service=True, **settings).failing_risks
+
+    assert [risk.code for risk in risks] == codes
+    assert all("--output-command" in risk.message and "--compare-pattern" in risk.message for risk in risks)
 
 
 @pytest.mark.parametrize("value", [["lost"], [""], [1], True])
@@ -66,20 +102,20 @@ def test_invalid_code_is_rejected(value):
 
 
 def test_each_report_has_the_risks(tmp_path):
-    report = build_report(FILTER, input=None, fail_on=["no-output"])
+    report = build_report(replace(FILTER, latest_remedy="it waited"), fail_on=["no-output"])
     write_junit(report, tmp_path / "junit.xml", "relay")
     write_page(report, tmp_path / "page.html", "relay")
 
-    assert str(report).endswith(": none wrong, 2 risks (1 of --fail-on)\n")
+    assert str(report).endswith(": none wrong, 2 risks (1 failing)\n")
     risks = json.loads(json.dumps(report.as_json()))["risks"]
-    assert [(risk["code"], risk["fails"]) for risk in risks] == [("no-output", True), ("default-input", False)]
+    assert [(risk["code"], risk["fails"]) for risk in risks] == [("no-output", True), ("latest", False)]
     suite = ElementTree.parse(tmp_path / "junit.xml").getroot()
     assert (suite.get("tests"), suite.get("failures"), suite.find("testcase/failure").get("type")) == (
         "1",
         "1",
         "no-output",
     )
-    assert "risk default-input: " in suite.find("system-out").text
+    assert "risk latest: " in suite.find("system-out").text
     assert "&lt;b&gt;wonderland" in (tmp_path / "page.html").read_text("utf-8")
 
 
@@ -129,9 +165,11 @@ def test_risk_names_the_only_topic_that_lacks_an_input():
 @pytest.mark.parametrize(
     ("fail_on", "accept_risk", "codes"),
     [
-        (["latest,bad-record"], None, {"latest", "bad-record"}),
+        (["latest,bad-record"], None, {"latest", "bad-record", *HIDING_RISKS}),
+        (None, None, HIDING_RISKS),
+        (None, ["default-input"], HIDING_RISKS - {"default-input"}),
         (["all"], ["latest, bad-record", "no-output"], set(RiskCode) - {"latest", "bad-record", "no-output"}),
-        (["latest", "no-output"], ["latest"], {"no-output"}),
+        (["latest", "no-output"], ["latest"], {"no-output", *HIDING_RISKS}),
     ],
 )
 def test_accepted_risk_does_not_fail_the_trial(fail_on, accept_risk, codes):
@@ -145,7 +183,6 @@ def test_accepted_risk_does_not_fail_the_trial(fail_on, accept_risk, codes):
     [
         ({"fail_on": ["latest,late"]}, "--fail-on late: expected one of"),
         ({"fail_on": ["all"], "accept_risk": ["all"]}, "--accept-risk all: expected one of"),
-        ({"accept_risk": ["latest"]}, "--accept-risk requires --fail-on"),
     ],
 )
 def test_invalid_risk_is_rejected(values, message):

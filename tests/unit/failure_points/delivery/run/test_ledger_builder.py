@@ -1,12 +1,16 @@
 """A ledger has what the application fetched, wrote and committed, and what the broker stores."""
 
+from collections import Counter
+
 import pytest
 
+from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.ledger import WriteState
 from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
+from mockcontroller.failure_points.delivery.run.run_state import OutputMark
 from mockcontroller.node.errors import ClusterStateError
-from tests.unit.failure_points.delivery.runs import RELAY
+from tests.unit.failure_points.delivery.runs import RELAY, build_attempt, build_request
 from tests.unit.failure_points.delivery.simulated_run import GROUP, INPUT, OUTPUT, SimulatedRun, build_records
 
 
@@ -113,3 +117,23 @@ async def test_output_that_cannot_be_decoded_gets_no_verdict(run):
 
     with pytest.raises(ClusterStateError, match=f"the records of {OUTPUT} cannot be decoded"):
         await build_ledger(run)
+
+
+async def test_missing_topic_is_awaited_only_if_a_consumer_asks_for_it(run):
+    queries = [
+        [MetadataRequestTopic(name=name) for name in names] for names in ([INPUT, "retries"], [OUTPUT, "errors"])
+    ]
+    run.state.record_attempt(build_attempt(*(build_request("Metadata", topics=topics) for topics in queries)))
+    run.fetch()
+
+    ledger = await build_ledger(run)
+
+    assert (ledger.missing_topics, ledger.awaited_topics) == ({"retries", "errors"}, {"retries"})
+
+
+async def test_writes_after_the_further_input_are_told_from_the_earlier_ones(run):
+    run.write("ab")
+    run.state.record_further_input(OutputMark(len(run.traffic.sent), 0, Counter()))
+    run.write("a")
+
+    assert list_values((await build_ledger(run)).late_output[OUTPUT]) == "a"

@@ -1,42 +1,43 @@
 """When a service gets a backlog, and how its runs decide that case."""
 
+import json
 from dataclasses import replace
 
 import pytest
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.failure_points.cases.points import format_case
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.explain.summary import Summary
+from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.input_log import InputLog
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
+from mockcontroller.failure_points.delivery.subject.application import Application
 from mockcontroller.failure_points.modes import build_settings
+from mockcontroller.failure_points.process.client_under_test import Command
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import (
     build_attempt,
     build_baseline,
+    build_case,
     build_entries,
     build_run,
     build_write,
 )
-from tests.unit.failure_points.delivery.verdict.situation_runs import DONE, FAILED, build_stall, run_situation
+from tests.unit.failure_points.delivery.verdict.backlog_runs import IDS, ONE_COPY_EACH, ORIGINALS, USUAL, build_copied
+from tests.unit.failure_points.delivery.verdict.situation_runs import (
+    DONE,
+    FAILED,
+    UNCOMMITTED,
+    build_stall,
+    run_situation,
+)
 
 PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
 CASE = "backlog@Input#5"
-IDS = [f"A{number}" for number in range(7001, 7013)]
-ORIGINALS = IDS[:4]
-
-
-def build_copied(records, count=12, attempt=DONE, **fields):
-    """Return a run with the first ``count`` of the ids as its input. Those after the fourth are copies."""
-    originals = {(INPUT_TOPIC, 0, offset): (INPUT_TOPIC, 0, offset % 4) for offset in range(4, count)}
-    input_log = InputLog(fed_topics=[INPUT_TOPIC], originals=originals)
-    return build_run(records, attempt, inputs=IDS[:count], input_log=input_log, **fields)
-
-
-USUAL = build_copied(ORIGINALS, 4)
-ONE_COPY_EACH = build_copied(IDS[:8], 8)
 COMPLETE = build_copied(IDS)
 LOSSY = build_copied(IDS[:9])
 
@@ -61,11 +62,63 @@ def test_backlog_that_arrives_needs_no_control():
     ],
 )
 def test_service_that_treats_a_copy_differently_gets_no_backlog_and_no_risk(ledger):
-    report = run_backlog(ledger)
+    in_parts = [USUAL] if ledger.has_unread_records else []
+
+    report = run_backlog(ledger, *in_parts)
 
     assert ([result.shown for result in report.results], report.risks) == (["not-met"], [])
     assert "do not arrive like their originals" in "".join(report.coverage.not_tried)
     assert "lost" not in "".join(report.warnings)
+
+
+@pytest.mark.parametrize(
+    "in_parts",
+    [
+        pytest.param(build_copied(IDS[:2], 4, build_stall(), committed_count=2), id="it never fetches again"),
+        pytest.param(
+            build_copied(IDS[:2], 4, UNCOMMITTED, committed_count=2, waits_for_batches=True),
+            id="its client fetches ahead",
+        ),
+    ],
+)
+def test_service_that_stops_without_any_fault_fails_by_a_risk(in_parts):
+    report = run_backlog(build_copied(ORIGINALS, 8, build_stall(), committed_count=4), in_parts)
+
+    (risk,) = report.failing_risks
+    assert (risk.code, [record.offset for record in risk.inputs]) == ("unconfirmed-loss", [2, 3])
+    assert "the service has stopped without any fault" in risk.message
+
+
+def test_number_that_equals_the_id_of_a_copy_is_no_copy():
+    """Each record has a random UUID and an amount, in which the ids of the copies occur."""
+
+    def build_events(ids, count, run_number):
+        events = [{"event_id": f"0b9c6f1{run_number}-beef-4005-8a17-3c2f5e7d9a01", "amount": 4006} for _ in ids]
+        records = [json.dumps({**event, "order_id": each}) for event, each in zip(events, ids, strict=True)]
+        originals = {(INPUT_TOPIC, 0, offset): (INPUT_TOPIC, 0, offset % 4) for offset in range(4, count)}
+        inputs = [json.dumps({"order_id": each}) for each in numbers[:count]]
+        return build_run(records, DONE, inputs=inputs, input_log=InputLog([INPUT_TOPIC], originals=originals))
+
+    numbers = [*range(1001, 1005), *range(4001, 4009)]
+    baseline = build_baseline(build_events(numbers[:4], 4, 1), build_events(numbers[:4], 4, 2), compare="id")
+
+    complete, lossy = (
+        report_run(build_case(CASE), build_events(ids, 12, 3), baseline).result for ids in (numbers, numbers[:6])
+    )
+
+    assert (complete.shown, complete.delivery.rules) == ("ok", {})
+    assert (lossy.shown, lossy.delivery.lost) == ("lost 1/1", 6)
+
+
+def test_copy_in_one_output_is_no_dead_letter_for_another_output():
+    def build(invoices, count, **fields):
+        topics = {"invoices": invoices, "audit": IDS[:count]}
+        return build_copied("", count, topics=topics, outputs=Outputs(list(topics)), **fields)
+
+    baseline = build_baseline(build(ORIGINALS, 4), compare="id", input="orders")
+    run = build(IDS[:9], 12, faults=FaultLog(has_failed_call=True))
+
+    assert report_run(build_case(CASE), run, baseline).result.shown == "lost 1/1"
 
 
 def test_missing_copies_are_lost_if_they_arrive_in_portions():
@@ -135,6 +188,24 @@ def test_backlog_that_is_slow_or_may_reach_a_real_store_must_be_named(usual, rea
     assert select(usual, faults="backlog")[0]
 
 
+@pytest.mark.parametrize(
+    ("written_file", "read_file", "is_default"),
+    [
+        ("{work_dir}/orders.log", "{work_dir}/orders.log", True),
+        ("{work_dir}/checkpoint", "orders.log", False),
+        ("orders.log", "{work_dir}/orders.log", False),
+        ("${work_dir}/orders.log", "${work_dir}/orders.log", False),
+    ],
+)
+def test_sink_gets_a_backlog_by_default_if_both_commands_use_the_work_directory(written_file, read_file, is_default):
+    command = Command(["sink", "{bootstrap_server}", INPUT_TOPIC, written_file])
+    application = Application(command, None, DeliverySettings(service=True, output_command=["cat", read_file]))
+
+    is_selected, text = select(replace(SINK, outputs=application.outputs))
+
+    assert (is_selected, "throwaway" in text) == (is_default, not is_default)
+
+
 def test_backlog_needs_a_certain_link():
     counts = build_copied(["one", "two"], 4)
 
@@ -167,3 +238,10 @@ def test_size_for_which_the_ids_do_not_suffice_is_reported():
 def test_invalid_backlog_is_rejected(faults, message):
     with pytest.raises(OptionError, match=message):
         build_settings({"service": True, "faults": faults}, {"real_brokers": 1})
+
+
+@pytest.mark.parametrize(("pattern", "is_default"), [(None, False), ("A.*", True)])
+def test_service_of_which_only_the_log_is_judged_gets_no_invented_records(pattern, is_default):
+    baseline = build_baseline(build_copied(ORIGINALS, 4, prints=True), service=True, compare_pattern=pattern)
+
+    assert (CASE in map(format_case, select_service_cases(baseline, PLAN, 2).cases)) == is_default

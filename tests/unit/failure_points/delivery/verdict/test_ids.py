@@ -148,6 +148,21 @@ def test_changed_record_is_unexpected_and_the_report_has_both_texts():
     assert "--compare id" not in result.delivery.cause
 
 
+@pytest.mark.parametrize(("last", "is_blamed"), [(["A7005 paid", "A7006 paid"], True), (["A7005 void"], False)])
+def test_last_batch_is_blamed_only_if_a_run_delivers_an_input_that_is_usually_dropped(last, is_blamed):
+    usual = [f"{each} paid" for each in IDS[:5]]
+
+    result = judge([*usual[:4], *last], usual)
+
+    assert (result.shown, "loses its last batch" in result.delivery.cause) == ("unexpected 1/1", is_blamed)
+
+
+def test_loss_is_not_blamed_on_the_last_batch_if_the_further_id_is_allowed():
+    result = judge(IDS[1:], IDS[:5], {"compare": "id"})
+
+    assert (result.shown, "loses its last batch" in result.delivery.cause) == ("lost 1/1", False)
+
+
 def test_report_shows_a_change_at_the_end_of_a_long_record_and_no_password():
     def build_record(name, state):
         return json.dumps({"order": name, "note": "x" * 200, "token": f"s3cret-{state}", "state": state})
@@ -274,13 +289,6 @@ class TestCompareId:
 
     def test_id_is_required_as_often_as_without_faults(self):
         assert judge([*IDS, *IDS[1:]], IDS * 2, {"compare": "id"}).shown == "lost 1/1"
-
-    def test_error_about_varying_times_suggests_the_option_which_then_passes(self):
-        runs = [build_orders_run(self.build_rows(IDS, start)) for start in (10, 30)]
-
-        with pytest.raises(BaselineFailedError, match=r"--compare id.*wrong value.*duplicate"):
-            check_baseline(build_baseline(*runs))
-        check_baseline(build_baseline(*runs, compare="id"))
 
     def test_error_about_other_ids_does_not_suggest_the_option(self):
         runs = [build_orders_run(self.build_rows(IDS, 10)), build_orders_run(self.build_rows(IDS[1:], 30))]

@@ -2,6 +2,7 @@
 
 import pytest
 
+from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
@@ -60,7 +61,7 @@ def test_skip_to_the_end_is_a_risk_only_at_latest_without_a_valid_offset(name, l
         (FAILED, "failed expired-offset"),
         (build_stall("ERROR offset 3 is out of range"), "hung expired-offset"),
         (build_stall("resuming at 3"), "hung wrong"),
-        (build_attempt("Fetch"), "lost wrong"),
+        (build_attempt("Fetch"), "hung wrong"),
     ],
 )
 def test_stop_at_an_expired_offset_must_be_loud(attempt, verdict):
@@ -139,10 +140,10 @@ def test_endless_retry_that_holds_up_no_other_record_is_no_risk():
 
 
 @pytest.mark.parametrize(
-    ("first_value", "value", "verdict"),
-    [(b"paid", None, "lost wrong"), (b"paid", b"error", "not-met"), (None, None, "not-met")],
+    ("first_value", "value", "rules"),
+    [(b"paid", None, None), (b"paid", b"error", {"other-form": 1}), (None, None, {"other-form": 1})],
 )
-def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(first_value, value, verdict):
+def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(first_value, value, rules):
     def build_output(values):
         entries = zip(build_entries(INPUTS), values, strict=True)
         return build_log("")._replace(
@@ -152,7 +153,11 @@ def test_record_whose_value_a_bad_record_has_destroyed_does_not_pass(first_value
     intact = [first_value, *[b"paid"] * 4]
     usual = build_usual(build_output([*intact, b"paid"]))
 
-    assert judge("bad-record", build_output([*intact, value]), usual=usual) == verdict
+    run = build_situation("bad-record", build_output([*intact, value]))
+
+    result = report_run(build_case("bad-record@Input#4"), run, build_baseline(usual, service=True)).result
+
+    assert (result.shown, result.delivery.rules) == (("ok", rules) if rules else ("lost 1/1", {}))
 
 
 def test_changed_number_from_the_input_is_not_taken_for_an_offset():

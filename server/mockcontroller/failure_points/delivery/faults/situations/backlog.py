@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import chain
 from typing import TYPE_CHECKING, Self
 
 import trio
@@ -15,12 +14,19 @@ from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import INPUT_API, BaselineRequest, Point
 from mockcontroller.failure_points.delivery.faults.mock_triggers import hold_requests
 from mockcontroller.failure_points.delivery.faults.situations.backlog_time import estimate_seconds
-from mockcontroller.failure_points.delivery.faults.situations.situation import Situation, count_topic_records
+from mockcontroller.failure_points.delivery.faults.situations.situation import (
+    Situation,
+    count_topic_records,
+    wait_until,
+)
 from mockcontroller.failure_points.delivery.model.arrival import Arrival
-from mockcontroller.failure_points.delivery.model.sources import LINES
+from mockcontroller.failure_points.delivery.model.sources import name_outputs
 from mockcontroller.failure_points.delivery.run.receipts import Receipts
+from mockcontroller.failure_points.delivery.run.run_context import list_application_requests
 from mockcontroller.failure_points.delivery.run.staging import Progress
-from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs, copy_inputs
+from mockcontroller.failure_points.delivery.subject.backlog_layout import BacklogLayout
+from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs
+from mockcontroller.failure_points.process.placeholders import WORK_DIR
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
@@ -36,6 +42,8 @@ MAX_RECORDS = 50_000
 _MAX_DEFAULT_S = 180.0
 _IDLE_S = 1.0
 """An extra wait after the service's quiet time, so that each consumer waits in a Fetch when the backlog arrives."""
+_MAX_FETCH_WAIT_S = 11.0
+"""How long a Fetch may delay the backlog. By the defaults of common clients, a Fetch waits for up to 10 s."""
 _PORTION_SIZE = 20
 _RECEIPT_INTERVAL_S = 0.2
 _FORM = re.compile(r"backlog(?:\s+records=(?P<count>\S*))?")
@@ -57,8 +65,10 @@ class _Copies(Situation):
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         assert run.reference is not None
         inputs = _list_work(run.reference, run.work_topics)
-        rounds = copy_inputs(inputs, _list_id_paths(run.traced_outputs), self.record_count)
-        copies = self._select(rounds)
+        topics = {record.topic for record in inputs}
+        counts = {topic: len(run.client.get_topic(run.workspace.expand(topic)).partitions) for topic in topics}
+        id_paths = _list_id_paths(run.traced_outputs)
+        copies = self._select(BacklogLayout(inputs, id_paths, self.record_count, counts, run.application.settings))
         receipts = Receipts(run.traced_outputs, [*run.reference.inputs, *(copy.record for copy in copies)])
         await run.state.staging.wait_for(Progress.DONE)
         with run.state.keep_waiting():
@@ -67,14 +77,12 @@ class _Copies(Situation):
         run.state.follow_copies(receipts)
         await self._write(run, copies, receipts)
 
-    def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
-        return list(chain(*rounds))[: self.record_count]
+    def _select(self, layout: BacklogLayout) -> Sequence[Copy]:
+        return list(layout.choose_copies().values())
 
     async def _write(self, run: RunContext, copies: Sequence[Copy], receipts: Receipts) -> None:
         self.announce(run, f"writes {len(copies):,} copies of the input at once")
-        # A consumer would otherwise fetch the first batches before the last ones are written.
-        with run.state.keep_waiting(), hold_requests(run, lambda request: request.api in READ_APIS, discards=False):
-            await run.write_copies(copies)
+        await run.write_copies(copies)
 
 
 class Backlog(_Copies):
@@ -108,6 +116,14 @@ class Backlog(_Copies):
     def describe(self) -> str:
         return f"it gets {self.record_count:,} further records at once"
 
+    async def _write(self, run: RunContext, copies: Sequence[Copy], receipts: Receipts) -> None:
+        """Write the copies while no Fetch is at a broker, since such a Fetch would return only the first batch."""
+        fetches = [request for request in list_application_requests(run.mock) if request.api in READ_APIS]
+        completions = [request.completion for request in fetches if request.completion]
+        with run.state.keep_waiting(), hold_requests(run, lambda request: request.api in READ_APIS, discards=False):
+            await wait_until(lambda: all(each.duration is not None for each in completions), _MAX_FETCH_WAIT_S)
+            await super()._write(run, copies, receipts)
+
     @classmethod
     def find_point(cls, baseline: Baseline) -> Point:
         return Point(INPUT_API, count_topic_records(baseline) + 1)
@@ -135,10 +151,10 @@ class Backlog(_Copies):
             yield "in a backlog, anything but the arrival of each id"
 
     def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
-        names = ["the lines" if source == LINES else source for source in baseline.list_untraced_outputs()]
+        names = name_outputs(baseline.list_untraced_outputs())
         if not names or not ledger.originals:
             return None
-        return f"a backlog in {', '.join(names)}, which no id of --input certainly reaches"
+        return f"a backlog in {names}, which no id of --input certainly reaches"
 
     def explain_stall(self) -> str | None:
         return (
@@ -157,9 +173,9 @@ class OneCopyEach(_Copies):
     name = "one-copy-each"
     plan = Arrival(has_copies=True, may_reject_copies=True)
 
-    def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
-        # The last round of copies has the longest ids, which differ most from any ids that the service may know.
-        return rounds[-1]
+    def _select(self, layout: BacklogLayout) -> Sequence[Copy]:
+        # The longest ids differ most from any ids that the service may know.
+        return layout.last_round
 
 
 class InPortions(_Copies):
@@ -170,16 +186,16 @@ class InPortions(_Copies):
 
     name = "in-portions"
 
-    def _select(self, rounds: Sequence[Sequence[Copy]]) -> Sequence[Copy]:
+    def _select(self, layout: BacklogLayout) -> Sequence[Copy]:
         """Return the copies in an order that puts two copies of the same original into one portion.
 
         In a real backlog, one poll returns many copies of an original, and a service may rightly keep only the latest
         of them. The control must provoke that behaviour too.
         """
         size = _PORTION_SIZE // 2
-        places = [(number, index) for number, copies in enumerate(rounds) for index in range(len(copies))]
-        ordered = sorted(places[: self.record_count], key=lambda place: (place[0] // 2, place[1] // size))
-        return [rounds[number][index] for number, index in ordered]
+        copies = layout.choose_copies()
+        numbers = sorted(copies, key=lambda number: (number.round_index // 2, number.original_index // size))
+        return [copies[number] for number in numbers]
 
     async def _write(self, run: RunContext, copies: Sequence[Copy], receipts: Receipts) -> None:
         allowed_count = receipts.missing_count
@@ -244,7 +260,12 @@ def _find_objection(baseline: Baseline) -> str | None:
 
     The user can still request the case with ``--faults``.
     """
-    if baseline.outputs.has_command and not baseline.settings.dependency:
-        return "it stores invented records, and without --dependency nothing shows that the store is a throwaway one"
+    if baseline.judges_any_line:
+        return "only its printed lines are judged, so it may store invented records anywhere"
+    if baseline.outputs.has_command and not (baseline.settings.dependency or baseline.outputs.is_in_work_dir):
+        return (
+            f"it stores invented records, and without --dependency or {WORK_DIR} in both commands nothing shows that "
+            "the store is a throwaway one"
+        )
     seconds = estimate_seconds(baseline, DEFAULT_RECORDS)
     return f"it would take about {math.ceil(seconds / 60)} minutes" if seconds > _MAX_DEFAULT_S else None

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from http import HTTPStatus
+from itertools import count
 from typing import TYPE_CHECKING
 
 import h11
@@ -24,6 +25,7 @@ if TYPE_CHECKING:
 
 _SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS", b"TRACE")
 _EMPTY_OBJECT = Response(HTTPStatus.OK, [(b"Content-Type", b"application/json")], b"{}")
+_REQUEST_NUMBERS = count()
 
 
 class UnavailableError(Exception):
@@ -52,7 +54,7 @@ class HttpApi(Endpoint):
 
     async def _handle(self, peer: str, request: h11.Request, body: bytes) -> Response:
         key = request.method + b" " + request.target
-        records = split_request(key, self._decode(request, body))
+        records = split_request(key, self._decode(request, body), next(_REQUEST_NUMBERS))
         if request.method in _SAFE_METHODS or not records:
             return await self._respond(request, body, records=())
         call = self._begin_call(peer, len(body), route=name_route(key))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
@@ -10,6 +11,7 @@ import trio
 from mockcontroller.failure_points.delivery.kafka.input_producer import InputProducer
 from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, count_texts
 from mockcontroller.failure_points.delivery.model.sources import LINES
+from mockcontroller.failure_points.delivery.run.run_state import OutputMark
 from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader, TopicBacklog
 from mockcontroller.failure_points.delivery.run.service.clock import ActivityClock
 from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S, SHUTDOWN_TIMEOUT_S, Status
@@ -68,7 +70,7 @@ class ServiceWatch:
         self._clock = ActivityClock(trio.current_time())
         self._endless_topics = set(map(run.workspace.expand, run.pace.endless_topics))
         self._is_baseline = not run.has_faults and not run.state.expects_further_input
-        self._line_count = 0
+        self._lines: Counter[str] = Counter()
         self._lines_time = 0.0
         self._busy_request_count = 0
         self._history: list[tuple[float, Status]] = []
@@ -199,7 +201,9 @@ class ServiceWatch:
             self._state.staging.report(Progress.TAKEN)
 
     async def _write_further_input(self) -> None:
-        self._state.record_further_input()
+        self._state.record_further_input(
+            OutputMark(len(self._run.traffic.sent), len(self._run.http_records), self._lines)
+        )
         self._state.record_intervention("writes a copy of each input partition's first record")
         async with self._state.keep_cluster():
             for topic in self._run.input_topics:
@@ -233,7 +237,7 @@ class ServiceWatch:
             {run.workspace.restore(topic): topic_backlog for topic, topic_backlog in backlog.items()},
             idle_s=start_time - self._clock.get_last_change(self._sources),
             stuck_s=start_time - self._clock.get_last_change([_INPUT, _CALLS, _RESULTS, _FAULT, _PARTS]),
-            output_count=self._line_count + len(run.http_records) + written_count,
+            output_count=self._lines.total() + len(run.http_records) + written_count,
             input_count=call_count + self._count_inputs(backlog),
             is_ready=has_connected and has_input,
             is_called=is_called,
@@ -263,10 +267,10 @@ class ServiceWatch:
         lines = await self._run.peek_lines(self._process)
         self._lines_time = trio.current_time()
         if lines is not None:
-            self._line_count = len(lines)
+            self._lines = count_texts(lines)
             if self._state.receipts is not None:
                 self._state.receipts.add(LINES, lines)
-            self._clock.update({_LINES: count_texts(lines)}, self._lines_time)
+            self._clock.update({_LINES: self._lines}, self._lines_time)
 
     def _find_endless_topics(self) -> None:
         """Find topics that the service writes endlessly, such as heartbeats, and stop waiting for them to go quiet.
@@ -277,7 +281,7 @@ class ServiceWatch:
         horizon = trio.current_time() - min(_ENDLESS_S, self._run.application.settings.timeout / 2)
         recent = {source for source in self._sources if self._clock.get_last_change([source]) > horizon}
         candidates = self._written_topics - self._run.output_topics - self._read_topics
-        has_other_output = self._line_count > 0 or bool(self._run.http_records or self._written_topics - recent)
+        has_other_output = bool(self._lines or self._run.http_records or self._written_topics - recent)
         # A single late write is more likely the flush at a commit than a heartbeat.
         is_repeated = all(self._clock.count_busy_seconds(topic) >= _ENDLESS_WRITES for topic in recent)
         # A slow service commits after its last write, which shows that those writes were not endless.
@@ -290,10 +294,10 @@ class ServiceWatch:
     def _conclude(self, reason: StopReason, status: Status) -> ServiceStop:
         """Return the description of the stop. In a baseline run, also pass what was observed to `Pace`."""
         pace = self._pace
+        is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
+        may_go_on = status.is_fetched and is_polling
         if reason is StopReason.STALLED:
-            is_polling = trio.current_time() - self._clock.get_last_change([_POLLS]) < RETRY_WAIT_S
             unfinished, remedy = pace.describe_unfinished(status)
-            may_go_on = status.is_fetched and is_polling
             return ServiceStop(reason, unfinished, remedy, may_go_on=may_go_on, quiet_s=status.idle_s)
         commit_wait_s = 0.0
         if self._is_baseline:
@@ -306,6 +310,7 @@ class ServiceWatch:
             commit_wait_s = self._teach_times(status)
         return ServiceStop(
             reason,
+            may_go_on=may_go_on,
             busy_request_count=self._busy_request_count,
             quiet_s=status.idle_s,
             has_awaited_retry=status.idle_s >= RETRY_WAIT_S,

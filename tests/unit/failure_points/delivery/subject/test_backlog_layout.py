@@ -1,0 +1,135 @@
+"""Most copies of a backlog are in one partition, and the copies that belong together stay together."""
+
+import json
+import uuid
+from collections import Counter
+
+import pytest
+
+from mockcontroller.failure_points.delivery.model.fragments import VALUE
+from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from mockcontroller.failure_points.delivery.subject.backlog_layout import BacklogLayout
+from mockcontroller.failure_points.delivery.subject.input_records import choose_slot
+from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
+
+ID = ("value", "id")
+UNKEYED = DeliverySettings()
+KEYED = DeliverySettings(key_separator=":")
+ANY_SETTINGS = pytest.mark.parametrize("settings", [UNKEYED, KEYED], ids=["unkeyed", "keyed"])
+
+
+def build_inputs(records, settings, partition_count=2, topic="orders"):
+    """Return the records, given as pairs of key and value, at the places that the runner would give them."""
+    sizes = Counter()
+    inputs = []
+    for position, (key, value) in enumerate(records):
+        partition = choose_slot(key, position, settings) % partition_count
+        data = value if isinstance(value, bytes) else json.dumps(value).encode()
+        inputs.append(Input(topic, Entry("", key, data, partition=partition, offset=sizes[partition])))
+        sizes[partition] += 1
+    return inputs
+
+
+def list_orders(count=20, key_count=20):
+    return [(b"customer-%d" % (number % key_count), {"id": f"A{7001 + number}"}) for number in range(count)]
+
+
+def choose_copies(inputs, settings, partition_count=2, count=1500, path=ID):
+    partition_counts = {record.topic: partition_count for record in inputs}
+    return list(BacklogLayout(inputs, [path], count, partition_counts, settings).choose_copies().values())
+
+
+def count_by_partition(copies):
+    return Counter(copy.record.entry.partition for copy in copies)
+
+
+def read_field(record, name="id"):
+    return json.loads(record.entry.value).get(name)
+
+
+@ANY_SETTINGS
+@pytest.mark.parametrize(
+    ("orders", "partition_count"),
+    [
+        pytest.param(list_orders(), 2, id="usual"),
+        pytest.param(list_orders(), 6, id="six partitions"),
+        pytest.param(list_orders(key_count=1), 2, id="one key"),
+        pytest.param(list_orders(2000, key_count=2000), 2, id="more orders than copies"),
+        pytest.param(
+            [(b"%d" % number, {"id": str(uuid.uuid5(uuid.NAMESPACE_DNS, str(number)))}) for number in range(20)],
+            2,
+            id="UUIDs",
+        ),
+    ],
+)
+def test_one_partition_gets_more_than_1000_copies_and_each_gets_some(orders, partition_count, settings):
+    copies = choose_copies(build_inputs(orders, settings, partition_count), settings, partition_count)
+
+    sizes = count_by_partition(copies)
+    assert len(copies) == len({read_field(copy.record) for copy in copies}) == 1500
+    assert (max(sizes.values()) > 1000, len(sizes)) == (True, partition_count)
+
+
+def test_copy_of_keyed_input_is_in_the_partition_of_its_key():
+    entries = [copy.record.entry for copy in choose_copies(build_inputs(list_orders(), KEYED, 3), KEYED, 3)]
+
+    assert [entry.partition for entry in entries] == [hash_key(entry.key) % 3 for entry in entries]
+
+
+@ANY_SETTINGS
+def test_each_record_is_copied_and_the_ids_ascend(settings):
+    inputs = build_inputs(list_orders(), settings)
+
+    copies = choose_copies(inputs, settings)
+
+    numbers = [int(read_field(copy.record)[1:]) for copy in copies]
+    assert ({copy.original for copy in copies}, numbers) == (set(inputs), sorted(numbers))
+
+
+@ANY_SETTINGS
+def test_both_sides_of_a_join_are_in_the_same_partition(settings):
+    orders = list_orders()
+    payments = [(key, {"id": f"P{number + 301}"}) for number, (key, _) in enumerate(orders)]
+    inputs = [*build_inputs(orders, settings), *build_inputs(payments, settings, topic="payments")]
+
+    copies = choose_copies(inputs, settings)
+
+    places = {"orders": [], "payments": []}
+    for topic, entry in (copy.record for copy in copies):
+        places[topic].append((entry.key, entry.partition))
+    assert places["orders"] == places["payments"]
+    assert max(count_by_partition(copies).values()) > 1000
+
+
+@pytest.mark.parametrize(
+    ("settings", "refund_key", "stays_in_partition"),
+    [(UNKEYED, b"refund-%d", True), (KEYED, b"payment-%d", True), (KEYED, b"refund-%d", False)],
+    ids=["unkeyed", "same key", "own key"],
+)
+def test_refund_is_copied_only_with_its_payment(settings, refund_key, stays_in_partition):
+    payments = [(b"payment-%d" % number, {"id": f"P{7001 + number}"}) for number in range(10)]
+    refunds = [(refund_key % number, {"id": f"R{301 + number}", "of": f"P{7001 + number}"}) for number in range(10)]
+
+    copies = choose_copies(build_inputs([*payments, *refunds], settings), settings)
+
+    places = {read_field(copy.record): (copy.record.entry.partition, order) for order, copy in enumerate(copies)}
+    names = [(read_field(copy.record, "of"), read_field(copy.record)) for copy in copies]
+    pairs = [(places[payment], places[refund]) for payment, refund in names if payment]
+    assert len(pairs) == 750
+    assert all(payment[0] == refund[0] and payment < refund for payment, refund in pairs) is stays_in_partition
+    assert max(count_by_partition(copies).values()) > 1000
+
+
+def test_backlog_is_complete_if_the_ids_do_not_suffice_for_all_spare_copies():
+    orders = [(b"customer-%d" % number, b"\nA%d" % (7001 + number)) for number in range(20)]
+
+    copies = choose_copies(build_inputs(orders, KEYED), KEYED, count=6000, path=VALUE)
+
+    assert len({copy.record.entry.value for copy in copies}) == 6000
+
+
+@ANY_SETTINGS
+@pytest.mark.parametrize("count", [1, 3, 153])
+def test_small_backlog_has_the_requested_size(count, settings):
+    assert len(choose_copies(build_inputs(list_orders(key_count=4), settings), settings, count=count)) == count
