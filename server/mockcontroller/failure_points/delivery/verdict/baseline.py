@@ -49,10 +49,9 @@ class Baseline:
                 first, second, settings, _build_agreement(first, second, settings)
             )
         self.ledgers = (replace(first, outputs=self.outputs), replace(second, outputs=self.outputs))
-        self.first, self.second = map(Account, self.ledgers)
-        if self.outputs.has_http:
-            # The links are found in the pieces of the requests, and then decide which pieces are items.
-            self.first, self.second = map(self.build_account, self.ledgers)
+        self._unjoined = tuple(map(Account, self.ledgers))
+        """Both accounts with the pieces of the HTTP requests. The links found there decide which pieces are items."""
+        self.first, self.second = map(self.build_account, self.ledgers) if self.outputs.has_http else self._unjoined
         self.has_output_topic = bool(self.outputs.topics)
         self.apis = first.apis | second.apis
         self.reads_input = bool(self.apis & READ_APIS)
@@ -103,7 +102,7 @@ class Baseline:
 
         If the application commits only some of its input topics, the others are taken for lookup tables.
         """
-        ledger = self.first.ledger
+        ledger = self.ledgers[0]
         topics = {record.topic for record in ledger.input_records}
         committed_topics = {topic for topic in topics if ledger.committed.get(topic)}
         return {ACCEPTED_CALLS, *(committed_topics or topics)}
@@ -123,7 +122,7 @@ class Baseline:
     @cached_property
     def links(self) -> dict[str, Link | None]:
         """The link of each output and of each other written topic."""
-        return {source: self._find_link(source) for source in [*self.outputs.sources, *self.first.ledger.other_topics]}
+        return {source: self._find_link(source) for source in [*self.outputs.sources, *self.ledgers[0].other_topics]}
 
     def _find_link(self, source: str) -> Link | None:
         """Return the link from the inputs to one output, or ``None`` if that output has no link.
@@ -134,9 +133,8 @@ class Baseline:
         if self._compares_last(source):
             # A last value results from many inputs.
             return None
-        inputs = [record for record in self.second.ledger.input_records if record.topic in self.work_topics]
-        first = self.first.list_entries(source)
-        second = self.second.list_entries(source)
+        inputs = [record for record in self.ledgers[1].input_records if record.topic in self.work_topics]
+        first, second = (account.list_entries(source) for account in self._unjoined)
         link = find_link(inputs, first)
         if link is None:
             return None
@@ -177,8 +175,8 @@ class Baseline:
         The user must give each incoming call an id that reaches each judged output, so a link to a judged output is
         certain.
         """
-        calls = self.second.ledger.accepted_calls
-        links = {source: find_link(calls, self.first.list_entries(source)) for source in self.links if calls}
+        calls = self.ledgers[1].accepted_calls
+        links = {source: find_link(calls, self._unjoined[0].list_entries(source)) for source in self.links if calls}
         return {
             source: link._replace(is_certain=link.is_certain or source in self.outputs.sources)
             for source, link in links.items()
