@@ -304,15 +304,18 @@ class Trial:
     async def _run_longer_reference(self, case: Case) -> Baseline | None:
         """Return a baseline from a run without faults that has got the additional input too.
 
-        The first successful run is reused. Return ``None`` if the service has not finished that input. A situation
+        The first such baseline is reused. Return ``None`` if the service has not finished that input. A situation
         changes the input, so it keeps the usual baseline, beside which the additional records count as duplicates.
         """
         if list_faults(case)[0].arrival.is_staged:
             return self._baseline
         if self._longer_reference is None:
-            ledger = await self._runner.run(has_further_input=True)
-            if ledger.has_caught_up:
-                self._longer_reference = Baseline(ledger, ledger, self._settings)
+            first = second = await self._runner.run(has_further_input=True)
+            if first.has_caught_up and self._baseline.varying_outputs:
+                # Only a second run shows which text varies.
+                second = await self._runner.run(has_further_input=True)
+            if first.has_caught_up and second.has_caught_up:
+                self._longer_reference = Baseline(first, second, self._settings)
         return self._longer_reference
 
     def _judge(self, case: Case, ledger: Ledger) -> Result:

@@ -9,10 +9,10 @@ import pytest
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
 from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import Entry
+from mockcontroller.failure_points.delivery.model.ledger import Entry, ServiceStop, StopReason
 from mockcontroller.failure_points.delivery.model.sources import Outputs
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
-from tests.unit.failure_points.delivery.runs import build_log, build_run
+from tests.unit.failure_points.delivery.runs import build_attempt, build_log, build_run
 from tests.unit.failure_points.delivery.scripted_trial import run_trial
 from tests.unit.failure_points.delivery.verdict.situation_runs import DONE
 
@@ -234,3 +234,20 @@ class TestBesideBadRecord:
         batch = pack("partial", [*(invoice(each, status) for each in IDS[:3]), '{"error": "undecodable"}'])
 
         assert list_doubts(self.judge([batch, usual[1]], usual)).get("unconfirmed-loss", []) == ids
+
+
+@pytest.mark.parametrize(("ids", "shown"), [(IDS, "ok"), (IDS[1:], "lost 3/3")])
+def test_time_is_no_change_after_further_input(ids, shown):
+    def build(ids, attempt=DONE, **fields):
+        return replace(build_billing(list_invoices(ids), ["invoices"]), attempts=[attempt], **fields)
+
+    stalled = build_attempt(exit_code=None)._replace(stop=ServiceStop(StopReason.STALLED, may_go_on=True))
+    restarted = build(IDS, before_rerun=build([], stalled), faults=FaultLog(has_fatal_error=True))
+    longer = {"input_log": InputLog([INPUT_TOPIC], has_repetitions=True)}
+    runs = [restarted, build(ids, **longer)] * (1 if shown == "ok" else 3)
+    runs[2:2] = [build(IDS, **longer), build(IDS, **longer)]
+
+    report, _ = run_trial("rejected-write@Produce#1", *runs, baseline=[build(IDS), build(IDS)], service=True, input="x")
+
+    assert (report.results[0].shown, report.risks) == (shown, [])
+    assert not any("was not checked" in warning for warning in report.warnings)
