@@ -5,21 +5,16 @@ import sys
 import uuid
 from io import BytesIO
 
-from confluent_kafka import Consumer, KafkaException, Producer
 from fastavro import schemaless_reader
+from reading import create_consumer
+from sending import create_producer, raise_error
 from serving import POLL_S, handle_sigterm, stopping
 
 servers, mode = sys.argv[1:]
 KEY_FIELDS = {"id": "long"}
 VALUE_FIELDS = {"id": "string", "email": "string", "amount": "long"}
-producer = Producer({"bootstrap.servers": servers})
-config = {"group.id": "billing", "auto.offset.reset": "earliest", "enable.auto.commit": False}
-consumer = Consumer({"bootstrap.servers": servers, **config})
-
-
-def check(error, _record):
-    if error:
-        raise KafkaException(error)
+producer = create_producer(servers)
+consumer = create_consumer(servers, "billing", ["enable.partition.eof=false"])
 
 
 def decode(data, schema_id, types):
@@ -38,7 +33,7 @@ while not stopping.is_set():
         decode(record.key(), 1, KEY_FIELDS)
         order = decode(record.value(), 2, VALUE_FIELDS)
         invoice = {"order": str(uuid.UUID(order["id"])), "amount": order["amount"]}
-        producer.produce("invoices", json.dumps(invoice), record.key(), on_delivery=check)
+        producer.produce("invoices", json.dumps(invoice), record.key(), on_delivery=raise_error)
     if records:
         producer.flush()
         consumer.commit(asynchronous=False)

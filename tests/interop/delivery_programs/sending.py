@@ -20,6 +20,12 @@ def send_or_raise(producer, topic, value, key=None, **fields):
         raise KafkaException(error)
 
 
+def raise_error(error, _record):
+    """Raise the error of a delivery report, if it has one."""
+    if error:
+        raise KafkaException(error)
+
+
 def create_producer(servers, entries=()):
     """Return a producer. ``entries`` are further settings, each as NAME=VALUE."""
     settings = dict(entry.split("=") for entry in entries)
