@@ -13,7 +13,7 @@ work with every function that takes a class or an object.
     >>> kafkaproto.decode(UnregisterControllerRequest, 0, bytes.fromhex("0000270600"))
     UnregisterControllerRequest(controller_id=9990)
 
-Importing this module loads only the support for old names. Each exported name is imported when it is first used.
+Importing this module loads no other. Each exported name is imported when it is first used.
 
 Type checkers know the class of a result if you pass a class. With a name or an API key, and for the body of a request,
 they know only ``Message``: narrow it with ``isinstance``. Import messages by name, since ``import *`` loads all their
@@ -25,8 +25,6 @@ from __future__ import annotations
 
 import importlib as _importlib
 import typing as _typing
-
-from kafkaproto import _aliases, _compat
 
 if _typing.TYPE_CHECKING:
     from kafkaproto.bundled import decode as decode
@@ -132,6 +130,3 @@ if not _typing.TYPE_CHECKING:
 
     def __dir__() -> list[str]:
         return sorted({*globals(), *_HOME})
-
-
-_compat.install(__name__, _aliases.MODULES, _aliases.NAMES)

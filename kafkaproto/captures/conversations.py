@@ -198,10 +198,6 @@ class Conversation:
         exchange.answer = frame
         return exchange
 
-    # Released names.
-    asked = add_client_piece
-    answered = add_server_piece
-
 
 def expects_response(schemas: SchemaSet, exchange: Exchange) -> bool:
     """Return whether the request gets a response, as all do except Produce with acks=0."""

@@ -153,10 +153,6 @@ class ExchangeFormatter:
         except KafkaProtoError as error:
             return f"broken: {error}"
 
-    # Released names.
-    asked = summarize_request
-    came = summarize_response
-
 
 def _wraps_request(envelope: EnvelopeRequest) -> bool:
     """Return whether the envelope holds the header of a request other than another Envelope."""

@@ -140,6 +140,3 @@ class FrameCutter:
         self._frame_size = 0
         self._frame_position = 0
         self.buffered = 0
-
-    # Released names.
-    lose_step = resynchronize

@@ -69,11 +69,6 @@ if TYPE_CHECKING:
     from kafkaproto.client.quotas import ClientQuota
     from kafkaproto.client.topic_views import NewTopic, PartitionDescription, TopicDescription
 
-# Earlier releases exported the credential classes under these names.
-Login = SaslCredentials
-PasswordLogin = PasswordCredentials
-TokenLogin = TokenCredentials
-
 __all__ = [
     "AclBinding",
     "AclBindingFilter",
@@ -105,7 +100,6 @@ __all__ = [
     "ErrorCode",
     "FeatureUpdate",
     "GuardError",
-    "Login",
     "NewTopic",
     "Node",
     "NodeApiVersions",
@@ -114,7 +108,6 @@ __all__ = [
     "OutcomeUnknownError",
     "PartitionDescription",
     "PasswordCredentials",
-    "PasswordLogin",
     "PatternType",
     "ProtocolError",
     "QuorumInfo",
@@ -125,7 +118,6 @@ __all__ = [
     "SecurityProtocol",
     "Synonym",
     "TokenCredentials",
-    "TokenLogin",
     "TopicDescription",
     "UnsupportedByServerError",
     "UpgradeType",

@@ -15,12 +15,12 @@ from pathlib import Path
 import trio
 
 from kafkaproto.client import AdminError, ClientConfig
-from kafkaproto.client.committed_batches import MAX_STALLS, StalledReadError, read_committed
+from kafkaproto.client.committed_batches import StalledReadError, read_committed
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.observer import MetadataObserver
-from kafkaproto.client.quorum_info import RUNNING_MS, QuorumInfo
+from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.router import report_retries
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import LoadError
@@ -36,10 +36,6 @@ from kafkaproto.records.errors import BatchError
 from kafkaproto.records.snapshot import SnapshotId
 from kafkaproto.records.state_files import MetaProperties
 from kafkaproto.sets import SchemaSet
-
-# Released names.
-RUNS_MS = RUNNING_MS
-TRIES = MAX_STALLS
 
 
 @dataclass(frozen=True, slots=True)

@@ -14,6 +14,4 @@ from __future__ import annotations
 
 from kafkaproto.contents.expand import expand_nested
 
-opened = expand_nested  # an alias that earlier releases exported
-
-__all__ = ["expand_nested", "opened"]
+__all__ = ["expand_nested"]

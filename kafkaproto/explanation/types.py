@@ -90,6 +90,3 @@ class TypeTable:
     def struct_at(self, path: str) -> str:
         """Return the name of the struct with this path, or an empty string if the path does not lead to a struct."""
         return self._struct_names.get(_ARRAY_INDEX.sub("[]", path), "")
-
-    # Released names.
-    type_at = get_type

@@ -84,9 +84,6 @@ class Input(io.BytesIO):
     def remark(self, start: int, text: str) -> None:
         """Observe that the value at ``start`` is unusual, but accepted because Kafka accepts it."""
 
-    # Released names.
-    seen = observe_value
-
 
 def signed32(value: int) -> int:
     """Return the lowest 32 bits as a signed int, which is how Kafka keeps an unsigned varint."""

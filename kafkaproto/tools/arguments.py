@@ -10,7 +10,6 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NoReturn
 
-from kafkaproto._compat import alias_attribute
 from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, attach_values
 
 FAILURE = 1
@@ -235,12 +234,6 @@ class DiscreetParser(argparse.ArgumentParser):
         """Exit with a usage error whose message is already redacted."""
         super().error(message)
 
-    # Released names.
-    in_front = alias_attribute("parent_options")
-    unrecognized = describe_unrecognized
-    options = collect_options
-    refuse = reject
-
 
 def _redact_values(message: str, arguments: Sequence[str]) -> str:
     """Hide the value of each ``name=value`` that the message quotes from the arguments."""
@@ -344,9 +337,6 @@ class OneLineParser(DiscreetParser):
 
         self.exit(USAGE, f"{self.program or self.prog}: {one_line(message)} (see {self.prog} --help)\n")
 
-    # Released names.
-    refuse = reject
-
 
 class ToolParser(DiscreetParser):
     """A parser for the equivalents of Kafka's tools, which exits with ``FAILURE`` after a usage error or help."""
@@ -378,9 +368,6 @@ class ToolParser(DiscreetParser):
             print(message, end="", file=sys.stderr)
         # argparse passes 0 after it has printed the help, where Kafka's tool fails.
         sys.exit(status or FAILURE)
-
-    # Released names.
-    refuse = reject
 
 
 class HelpfulToolParser(ToolParser):

@@ -9,9 +9,6 @@ from __future__ import annotations
 
 import typing as _typing
 
-from kafkaproto import _compat
-from mockcontroller import _aliases
-
 if _typing.TYPE_CHECKING:
     from mockcontroller.embedded.cluster import AsyncMockCluster as AsyncMockCluster
     from mockcontroller.embedded.cluster import MockCluster as MockCluster
@@ -52,6 +49,3 @@ if not _typing.TYPE_CHECKING:
 
             return getattr(import_module(f"{__name__}.{_MODULE_BY_NAME[name]}"), name)
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-
-
-_compat.install(__name__, _aliases.MODULES, _aliases.NAMES)

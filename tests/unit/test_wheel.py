@@ -26,10 +26,10 @@ _DEFINITION_COUNT = 286
 _CODEC_PROGRAM = """
 import json, pathlib, sys
 import kafkaproto
-from kafkaproto.schema.directories import data_folder
+from kafkaproto.schema.directories import data_directory
 home = pathlib.Path(sys.argv[1])
 assert home in pathlib.Path(kafkaproto.__file__).parents, kafkaproto.__file__
-assert home in data_folder().parents, data_folder()
+assert home in data_directory().parents, data_directory()
 # The controller id 9990, and no tagged fields.
 message = kafkaproto.decode("UnregisterControllerRequest", 0, bytes.fromhex("0000270600"))
 overlaid = kafkaproto.SchemaSet.bundled("decommission")

@@ -89,9 +89,6 @@ class Update:
         """Format the message that rejects this update for the given reason."""
         return f"{self.feature} can't be set to level {self.level}: {reason}"
 
-    # Released names.
-    refused = format_rejection
-
 
 @dataclass(frozen=True, slots=True)
 class FeatureContext:
@@ -143,9 +140,6 @@ class FeatureContext:
             for controller_id in self.image.registrations
             if controller_id != self.node_id and not self.is_counted(controller_id)
         )
-
-    # Released names.
-    counts = is_counted
 
 
 @dataclass(frozen=True, slots=True)

@@ -260,15 +260,6 @@ class Replay:
         if self._report is not None:
             self._report(self.progress)
 
-    # Released names.
-    loaded = build_result
-
-    def take(self, found: RecordBatch) -> None:
-        self.apply_log_batch(found)
-
-    def take_of_snapshot(self, found: RecordBatch, position: int) -> None:
-        self.apply_snapshot_batch(found, position)
-
 
 def _find_transaction_markers(batch: Batch) -> dict[int, str]:
     """Return a conflict reason for each transaction marker, which Kafka rejects in a snapshot even if balanced."""

@@ -51,10 +51,6 @@ class AclFilter(NamedTuple):
             if length < len(self.name):
                 yield self._replace(pattern_type=PatternType.PREFIXED, name=self.name[:length])
 
-    # Released names.
-    def exactly(self, prefix_lengths: Iterable[int]) -> Iterator[AclFilter]:
-        return self.expand_match(prefix_lengths)
-
 
 class _Condition(NamedTuple):
     """A filter without MATCH, reduced to the positions of the fields that it sets and their values."""

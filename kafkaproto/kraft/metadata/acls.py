@@ -239,9 +239,6 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
 
     REPLAYS: ClassVar = {"AccessControlEntryRecord": add, "RemoveAccessControlEntryRecord": remove}
 
-    # Released names.
-    about = list_for_resource
-
 
 def _decrement(counter: dict[T, int], item: T) -> None:
     """Decrement the item's count, and remove the item at zero so that the keys are the items in use."""

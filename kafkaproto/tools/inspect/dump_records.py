@@ -296,9 +296,6 @@ class Renderer:
 
         return partial(may_be_undecodable_secret, with_static_configs())
 
-    # Released names.
-    plain_payloads = render_plain_payloads
-
 
 def with_static_configs() -> SchemaSet:
     """Return the bundled definitions, with the overlay for brokers that report their static configs."""

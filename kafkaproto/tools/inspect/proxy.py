@@ -145,9 +145,6 @@ class Tap:
                 # If the error was that of a note, this note fails too, and ends the tap.
                 self.note(f"{subject}: closed after an error: {_describe_error(find_first_error(errors))}")
 
-    # Released names.
-    door = ensure_listener
-
 
 async def _open_stream(node: Address) -> trio.SocketStream:
     return await trio.open_tcp_stream(node.host, node.port)

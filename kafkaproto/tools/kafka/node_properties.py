@@ -131,6 +131,3 @@ class NodeProperties:
         if name in advertised:
             raise ToolError(f"{self.file}: advertised.listeners: {name} needs a routable host, not {endpoint.host}")
         return replace(endpoint, host="localhost")
-
-    # Released names.
-    controller_endpoint = get_controller_endpoint

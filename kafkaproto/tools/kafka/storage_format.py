@@ -103,9 +103,6 @@ class Format:
             f"metadataVersionLevel={self.version.level}, source=format command)"
         )
 
-    # Released names.
-    bootstrap_line = format_bootstrap_records
-
 
 def plan(arguments: argparse.Namespace, properties: NodeProperties, source: random.Random) -> Format:
     """Run all checks, and return the plan for formatting. Raises ``ToolError`` for the first problem."""

@@ -191,7 +191,3 @@ class CommitPipeline:
         """Apply the result of a commit, unless leadership was lost since the commit began in ``term``."""
         if term == self._term:
             apply_result()
-
-    # Released names.
-    commit_by = set_committer
-    count_acknowledged = commit_acknowledged

@@ -141,12 +141,6 @@ class EventQueue:
         for callback in self._commit_callbacks:
             callback()
 
-    # Released names.
-    do = put_and_wait
-    ask = submit
-    later = put_later
-    committed = notify_commit
-
 
 class CommitWatcher:
     """Runs ``work`` in the background after each commit that leaves ``is_needed`` true.
@@ -240,6 +234,3 @@ class Timer:
             if new_deadline + _DEADLINE_TOLERANCE_S >= self._deadline:
                 return
         self._deadline_changed.set()
-
-    # Released names.
-    look = reschedule

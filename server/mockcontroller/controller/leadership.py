@@ -416,6 +416,3 @@ class Leadership:
     def _deactivate(self) -> None:
         self._state.is_active = False
         self._pipeline.roll_back()
-
-    # Released names.
-    want = try_to_lead

@@ -63,6 +63,3 @@ class Promise(Generic[V]):
         self.settled = True
         if self._done is not None:
             self._done.set()
-
-    # The released name of ``set_result``, kept for compatibility.
-    keep = set_result

@@ -68,6 +68,3 @@ class QuorumCheck:
             # Without voters to request votes from, the node keeps leading until the next check.
             self.begin()
             self._resign()
-
-    # Released names.
-    heard_of = record_contact

@@ -117,11 +117,6 @@ class RemoteVoters:
                     nursery.start_soon(send, voter, host, port)
         return responses
 
-    # Released names.
-    found = list_addresses
-    who_leads = query_leader
-    votes = request_votes
-
 
 def _list_reported_leaders(response: FetchResponse) -> list[LeaderAndEpoch]:
     addresses = {endpoint.node_id: (endpoint.host, endpoint.port) for endpoint in response.node_endpoints}

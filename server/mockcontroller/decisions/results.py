@@ -55,9 +55,6 @@ class ControllerResult:
         """Send an error response without waiting for a commit."""
         return cls(body, waits=False)
 
-    # An alias for the name that earlier releases of this package had.
-    refuses = reject
-
 
 class ForwardedRequest(NamedTuple):
     """A request from inside an Envelope, or one that a broker forwards.

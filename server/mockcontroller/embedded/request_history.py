@@ -96,11 +96,6 @@ class ReceivedRequests(list[ReceivedRequest]):
         self._retained_records = None
         self.records_since = end_offset
 
-    # Released names.
-    note = record
-    note_proxied = record_proxied
-    forget = reset
-
 
 def _read_forwarded(context: RequestContext, node: NodeState) -> RequestContext | None:
     """Return the request inside an Envelope, or ``None`` if it cannot be decoded.

@@ -34,10 +34,3 @@ class ApiError(Exception):
     def rejection(self) -> Rejection:
         """The error code and the message."""
         return self.code, self.text
-
-    @rejection.setter
-    def rejection(self, rejection: Rejection) -> None:
-        self.code, self.text = rejection
-
-    # A deprecated alias, kept because it was released.
-    refusal = rejection

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING, Any, Self
 
 import trio
 
-from kafkaproto._compat import alias_attribute
 from kafkaproto.kraft.metadata.image import Image
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.faults.failures import call_user_function
@@ -181,7 +180,3 @@ class Fault:
     def _build_form(self, request: ReceivedRequest) -> Any:
         """Return the request's body as JSON, with topic names added so that a pattern need not know topic ids."""
         return add_topic_names(request.json, self.find_topic)
-
-    # Released names.
-    words = alias_attribute("parameters")
-    until_released = wait_until_released

@@ -120,6 +120,3 @@ class FaultRegistry(Mapping[int, Fault]):
         failed = self._failed
         self._failed = []
         return failed
-
-    # Released names.
-    whose_turn = find_due_fault

@@ -49,11 +49,10 @@ _UNKNOWN_OFFSET = -1
 class BrokerControlState(Enum):
     """A broker's state after a heartbeat."""
 
-    # The released names come first, since the first name of a member is its ``name``.
-    OUT = FENCED = 1
-    IN = UNFENCED = 2
-    LEAVING = CONTROLLED_SHUTDOWN = 3
-    GONE = SHUTDOWN_NOW = 4
+    FENCED = 1
+    UNFENCED = 2
+    CONTROLLED_SHUTDOWN = 3
+    SHUTDOWN_NOW = 4
     """Fenced, and free to shut down."""
 
 

@@ -159,9 +159,6 @@ class ResponseQueue:
                     break
                 bytes_left -= len(data)
 
-    # Released names.
-    made_none = is_unused
-
 
 async def close_stream(stream: trio.abc.Stream) -> None:
     """Close the stream at once, with a TLS close_notify if that needs no waiting."""

@@ -61,10 +61,6 @@ class OpenListener(NamedTuple):
         sockets = [listener.socket for listener in self.sockets if isinstance(listener, trio.SocketListener)]
         return self._replace(sockets=[trio.SocketListener(sock.dup()) for sock in sockets])
 
-    # Released names.
-    def again(self) -> OpenListener:
-        return self.duplicate()
-
 
 class SessionServer(Generic[S]):
     """Runs a session for each connection to its listeners. After `stop`, it can't be started again."""
@@ -277,9 +273,6 @@ class SessionServer(Generic[S]):
             else:
                 session_nursery.start_soon(self._run_session, session)
 
-    # Released names.
-    until_deserted = wait_until_disconnected
-
 
 class Server(SessionServer["ClientSession"]):
     """Serves the clients of a controller, which may have several listeners.
@@ -347,10 +340,6 @@ class Server(SessionServer["ClientSession"]):
             if self._watch is not None:
                 background_nursery.start_soon(self._watch.run)
         return self._watch
-
-    # Released names.
-    answer_by = set_request_handler
-    hang_up = close_connections
 
 
 def _log_failure(peer: str, error: Exception) -> None:

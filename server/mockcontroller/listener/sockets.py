@@ -97,10 +97,6 @@ class SocketWatch:
                         watched.fail(error)
                 _send_responses(unflushed)
 
-    # Released names.
-    made = create_if_supported
-    leave = unwatch
-
 
 def _send_responses(sockets: list[WatchedSocket]) -> None:
     # Flush the log first, so that a client with a response finds its request there.

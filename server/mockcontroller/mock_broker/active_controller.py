@@ -168,7 +168,3 @@ class ActiveController:
         if self._mocks_only:
             require_loopback(address)
         return await self._connector(address)
-
-    # Released names.
-    note = report_failure
-    leave = disconnect

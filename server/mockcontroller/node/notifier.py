@@ -23,6 +23,3 @@ class Notifier:
     def call_at_next(self, function: Callable[[], None]) -> None:
         """Call a non-blocking function at the next change."""
         self._waiters.append(function)
-
-    # Released names.
-    happened = notify

@@ -349,9 +349,6 @@ class NodeSettings:
             problem = "ACLs are not enforced: authorizer.class.name is not taken from --config or --override"
         _log.warning("%s; add %s", problem, shlex.join(missing_arguments))
 
-    # Released names.
-    places = list_addresses
-
 
 def _choose_advertised_address(listen: Address, advertise: Address | None) -> Address | None:
     """Return a listener's address to advertise, given the one in its settings. ``None`` means the bound address."""

@@ -683,9 +683,3 @@ def suggest_name(given: object, known: Iterable[str]) -> str:
     if not matches:
         return ""
     return f" (did you mean {names_by_normal_form[matches[0]]}?)"
-
-
-# Released names.
-S = Scope.SERVER
-N = Scope.NODE
-D = Scope.STORAGE

@@ -24,6 +24,3 @@ class FetchWaiters:
         notification = self._next_notification
         with trio.move_on_after(seconds):
             await notification.wait()
-
-    # Released names.
-    happened = notify

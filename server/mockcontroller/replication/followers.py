@@ -90,6 +90,3 @@ class Followers:
     def clear(self) -> None:
         """Forget all followers, when a new epoch begins."""
         self._by_replica.clear()
-
-    # Released names.
-    fetched = record_fetch

@@ -114,9 +114,6 @@ class Snapshots:
         except FileNotFoundError:
             return None
 
-    # Released names.
-    take = set_latest
-
 
 def _write_temporary_snapshot(source: InitialImage, codec: SchemaSet) -> BinaryIO:
     """Write an image as a snapshot, and return the open file, which stays readable after its directory is removed."""

@@ -232,9 +232,6 @@ class ListenerSecurity:
             self._derived_keys[user, mechanism_code] = keys
         return keys
 
-    # Released names.
-    wants_login = requires_sasl
-
 
 def _reject_unsupported_settings(settings: Mapping[str, str]) -> None:
     """Raise ``ConfigError`` for an unknown setting, and for an unsupported setting that differs from its default."""

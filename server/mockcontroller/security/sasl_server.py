@@ -207,7 +207,3 @@ class SaslServer:
 
     def _describe_failure(self, error: InvalidCredentialsError) -> str:
         return f"its {self._mechanism_name} authentication failed: {error}"
-
-    # Released names.
-    versions_told = record_api_versions
-    takes_token = expects_raw_token

@@ -10,7 +10,6 @@ from collections.abc import Callable, Iterable, Iterator
 
 import trio
 
-from kafkaproto._compat import alias_attribute
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration, Brokers
 
 FENCED_BROKERS_HAVE_SESSIONS = "4.0"
@@ -32,11 +31,6 @@ class Session:
         """The offset of the last metadata record that the broker has read."""
         self.controlled_shutdown_offset: int | None = None
         """During a controlled shutdown, the offset that all other brokers must read before this broker may stop."""
-
-    # Released names.
-    heard = alias_attribute("last_heartbeat_time")
-    leaves_at = alias_attribute("controlled_shutdown_offset")
-    offset = alias_attribute("metadata_offset")
 
 
 class BrokerSessions:
@@ -162,8 +156,3 @@ class BrokerSessions:
         if leader_epoch != self._leader_epoch:
             self._leader_epoch = leader_epoch
             self._sessions.clear()
-
-    # Released names.
-    alive = is_alive
-    of = get_or_start
-    touch = record_heartbeat

@@ -21,7 +21,6 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple, Protocol
 
-from kafkaproto._compat import alias_attribute
 from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.uuids import random_uuid
@@ -525,17 +524,3 @@ class Raft:
 
     def _iter_members_except(self, excluded: Member | None) -> Iterator[Member]:
         return (member for member in list(self._members.values()) if member is not excluded)
-
-    # Released names.
-    grew = wake_fetchers
-    fetched = record_fetch
-    met = record_voter_contact
-    do_without_us = remote_voters_have_majority
-    becomes_voter = record_new_voter
-    hear_of = adopt_leader
-    committed = record_commit
-    keep_real = alias_attribute("persist_remote_voters")
-    real = alias_attribute("remote_voter_ids")
-    brokers = alias_attribute("broker_state.endpoints")
-    racks = alias_attribute("broker_state.racks")
-    group_offsets = alias_attribute("broker_state.group_offsets")

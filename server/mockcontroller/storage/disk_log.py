@@ -404,7 +404,3 @@ class DiskLog(InMemoryLog):
         """Close the files. Batches that have not been flushed are lost."""
         with self._file_lock:
             self._segments.close()
-
-    # Released names.
-    count_from = subtract_snapshotted_bytes
-    drop_old = enforce_retention

@@ -186,14 +186,6 @@ class EffectiveOptions:
         reason = f"{problem}, which is finalized there, and {newest} is the newest release known here"
         raise DirectoryError(self.directory.root, reason)
 
-    # Released names.
-    shared = build_shared_options
-    adapt = apply_log_settings
-    unheard = list_ignored_options
-    led_by = replace_voters
-    lacks = is_unknown_node
-    config = build_config
-
 
 def _choose_node_id(directory: MetadataDirectory, voters: Sequence[int]) -> int | None:
     """Choose the default node id: the directory's owner, the last leader or the lowest voter, in this order."""

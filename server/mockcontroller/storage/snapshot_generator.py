@@ -131,10 +131,6 @@ class SnapshotGenerator:
         logger.info("snapshot %s written%s", path.name, removal_note)
         return path
 
-    # Released names.
-    look = wake_if_due
-    take = write_now
-
 
 def _find_last_end_offset(partition: Path) -> int:
     """Return the end offset of the partition's newest snapshot, or -1 if it has none."""

@@ -21,8 +21,8 @@ from kafkaproto.client import (
     AuthenticationError,
     ClientConfig,
     Connection,
-    Login,
     PasswordCredentials,
+    SaslCredentials,
     TokenCredentials,
 )
 from kafkaproto.messages import (
@@ -82,7 +82,7 @@ def make_sasl_node(*steps: SaslAuthenticateResponse) -> ScriptedNode:
     )
 
 
-async def connect(nursery: trio.Nursery, node: ScriptedNode, credentials: Login) -> Connection:
+async def connect(nursery: trio.Nursery, node: ScriptedNode, credentials: SaslCredentials) -> Connection:
     client_stream, node_stream = trio.testing.memory_stream_pair()
     nursery.start_soon(node.serve, node_stream)
     connection = Connection(client_stream, ADDRESS, ClientConfig(login=credentials))

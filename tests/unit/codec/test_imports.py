@@ -30,8 +30,6 @@ def test_importing_the_package_loads_only_its_compatibility_modules() -> None:
     assert not loaded & set(SLOW_IMPORTS)
     assert {name for name in loaded if name.startswith("kafkaproto")} == {
         "kafkaproto",
-        "kafkaproto._aliases",
-        "kafkaproto._compat",
     }
 
 

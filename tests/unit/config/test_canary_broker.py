@@ -25,7 +25,7 @@ def test_mock_broker_reports_an_invalid_config_without_any_value(tmp_path: Path)
     path = tmp_path / "server.properties"
     text = f"node.id=5\n{SECRET}={CANARY}\n{LISTENER_SECRET}={CANARY}\n{UNKNOWN}={CANARY}\n"
     path.write_text(f"{text}num.io.threads={CANARY}\n")
-    arguments = [sys.executable, "-m", "mockcontroller.broker", "-C", "127.0.0.1:1", "--config", str(path)]
+    arguments = [sys.executable, "-m", "mockcontroller.mock_broker", "-C", "127.0.0.1:1", "--config", str(path)]
     for overrides in ([], ["--override", f"{SECRET}={CANARY}"], ["--override", f"log.segment.bytes={CANARY}"]):
         process = subprocess.run(
             [*arguments, *overrides], capture_output=True, text=True, timeout=TIMEOUT_S, check=False

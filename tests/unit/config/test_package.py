@@ -29,7 +29,7 @@ def test_unknown_name_raises_attribute_error() -> None:
 
 def test_importing_the_package_loads_no_submodule() -> None:
     loaded = {name for name in list_loaded_modules("import kafkaproto.config") if name.startswith("kafkaproto.")}
-    assert loaded == {"kafkaproto.config", "kafkaproto._aliases", "kafkaproto._compat"}
+    assert loaded == {"kafkaproto.config"}
 
 
 def test_docstring_example_passes() -> None:

@@ -58,7 +58,7 @@ _READY_PREFIXES = ('{"event": "ready"', "listening on ")
 _SERVERS = {
     "kafkaproto": ("kafkaproto.tools.inspect.kafkaproto_command", "--listen", "127.0.0.1:0"),
     "mock-controller": ("mockcontroller", "--listen", "127.0.0.1:0"),
-    "mock-broker": ("mockcontroller.broker",),
+    "mock-broker": ("mockcontroller.mock_broker",),
     "real-kafka": (_REAL_KAFKA,),
 }
 """For each server, its module, and the options that are appended to override those of the page."""

@@ -36,7 +36,7 @@ from tests.unit.listener.frames import build_requests, build_responses, build_un
 from tests.unit.listener.request_log import capture_log
 from tests.unit.listener.stand_ins import HELD_ID, ImmediateStandIn, SlowStandIn, StandIn
 
-pytestmark = pytest.mark.skipif(SocketWatch.made() is None, reason="there is no watch on this system")
+pytestmark = pytest.mark.skipif(SocketWatch.create_if_supported() is None, reason="there is no watch on this system")
 
 STAND_INS = [pytest.param(ImmediateStandIn, id="at once"), pytest.param(StandIn, id="awaited")]
 """The watch sends an immediate reply itself, and leaves an awaitable one to the session's task."""
@@ -222,7 +222,7 @@ async def test_session_reads_by_itself_when_the_watch_is_full() -> None:
 
 
 async def test_removing_a_closed_socket_from_the_watch_twice_does_not_raise() -> None:
-    watch = SocketWatch.made()
+    watch = SocketWatch.create_if_supported()
     assert watch is not None
     watched, other = socket.socketpair()
     descriptor = watched.fileno()
@@ -230,8 +230,8 @@ async def test_removing_a_closed_socket_from_the_watch_twice_does_not_raise() ->
     session = ClientSession(ImmediateStandIn(), stream, "?", limits=Limits(), listener=CONTROLLER)
     with watched, other:
         watch.watch(descriptor, session)
-    watch.leave(descriptor)
-    watch.leave(descriptor)
+    watch.unwatch(descriptor)
+    watch.unwatch(descriptor)
 
 
 async def test_request_is_logged_before_its_response_is_sent() -> None:

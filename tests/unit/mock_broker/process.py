@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import IO, Any, NamedTuple
 
-COMMAND = (sys.executable, "-m", "mockcontroller.broker")
+COMMAND = (sys.executable, "-m", "mockcontroller.mock_broker")
 TIMEOUT_S = 60.0
 
 

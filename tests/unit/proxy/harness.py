@@ -68,7 +68,7 @@ def _build_hooks(cluster, received):
     """Build hooks that record each request in ``received``, and inject the faults of the mock's cluster."""
 
     def record_request(context):
-        return received.note_proxied(context, BROKER_ID)
+        return received.record_proxied(context, BROKER_ID)
 
     def inject_faults(broker, context):
         return FaultInjector(broker, cluster.faults, cluster).answer(context)

@@ -36,7 +36,7 @@ def test_storage_is_imported_only_where_it_is_used() -> None:
     program = """
 import sys
 from mockcontroller.command import main
-from mockcontroller.testing import mock
+from mockcontroller.embedded import node
 
 main.build_parser().parse_args([])
 prefixes = ("mockcontroller.storage.", "kafkaproto.kraft.log_reading", "kafkaproto.records")

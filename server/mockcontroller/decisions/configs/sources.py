@@ -276,15 +276,6 @@ class NodeConfigs:
             return value
         return key.default_text
 
-    # Released names.
-    entries = iter_entries
-    default_entries = iter_default_entries
-    topic_entries = iter_topic_entries
-    group_entries = iter_group_entries
-    new_topic_entries = iter_new_topic_entries
-    candidates = list_candidates
-    in_force = find_effective_value
-
 
 def metrics_entries(own: Mapping[str, str], release: str = RELEASES[-1]) -> Iterator[Entry]:
     """Yield the configs of a client metrics subscription, given the subscription's own values."""

@@ -144,9 +144,6 @@ class PartitionChanges:
         online = self._online_directories.get(broker_id)
         return online is not None and has_online_directory(partition, broker_id, online)
 
-    # Released names.
-    of = build_records
-
 
 def has_online_directory(partition: PartitionRecord, broker_id: int, online: Collection[uuid.UUID]) -> bool:
     """Return whether the broker can read its replica of the partition, given the broker's online directories."""

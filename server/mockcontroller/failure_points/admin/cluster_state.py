@@ -277,9 +277,6 @@ class Comparison:
                 compared_fields.append((name, value))
         return Record(record.name, tuple(compared_fields))
 
-    # Released versions have published the following name, so it is kept as an alias.
-    same = are_equal
-
 
 def _list_surplus(state: State, other: State) -> list[Record]:
     """Return the records that ``state`` has and ``other`` lacks, sorted."""

@@ -121,11 +121,6 @@ class Injection(NamedTuple):
         """Whether the fault kills a node of the cluster."""
         return "kill" in self.words
 
-    # Released versions have published the following name, so it is kept as an alias.
-    @property
-    def lasts(self) -> bool:
-        return self.is_permanent
-
 
 Case = tuple[Injection, ...]
 """The injections of one run."""

@@ -286,10 +286,5 @@ def test_voter_with_auto_join_is_not_named():
     assert evaluate("auto-join", configure(PLAIN, 1, {AUTO_JOIN: "true"})) is None
 
 
-def test_released_notices_keep_their_shape():
-    assert release_changes.Notice("4.0", "nodes and Kafka's tools need Java 17") in release_changes.NOTICES
-    assert release_changes.JWKS_URL in {config for _, _, config in release_changes.NOTICES}
-
-
 def test_controller_that_will_join_needs_a_decision():
     assert evaluate("auto-join", build_standby_cluster("true")).is_choice

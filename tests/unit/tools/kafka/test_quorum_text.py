@@ -8,7 +8,8 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.client.quorum import NO_DIRECTORY, QuorumInfo, RaftEndpoint, Replica
+from kafkaproto.client.quorum import NO_DIRECTORY
+from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint, Replica
 from kafkaproto.tools.kafka.quorum_text import replication_lines, status_lines
 from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
