@@ -22,7 +22,6 @@ from kafkaproto.captures.packet_counts import Outcome, PacketCounts
 from kafkaproto.captures.packets import FIN, RST, SYN, guess_link, read_segment
 from kafkaproto.captures.pasted_frames import classify_block, drop_chance_frames
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, is_capture, read_packets
-from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
 from kafkaproto.captures.tcp_reassembly import Connection, ConnectionTable
 from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.protocol.addresses import Address

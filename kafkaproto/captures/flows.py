@@ -11,8 +11,8 @@ from collections.abc import Iterator
 
 from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped, is_request
 from kafkaproto.captures.frames import Frame
-from kafkaproto.captures.packet_counts import Outcome, PacketCounts
-from kafkaproto.captures.preamble import TLS as TLS  # noqa: PLC0414 - a re-export
+from kafkaproto.captures.packet_counts import Outcome
+from kafkaproto.captures.preamble import TLS
 from kafkaproto.captures.proxy_protocol import SIGNATURES
 from kafkaproto.captures.tcp_reassembly import Connection
 from kafkaproto.captures.tcp_stream import Stream
@@ -116,18 +116,12 @@ class Flow:
             return Outcome.TRUNCATED_PAYLOAD, description
         return Outcome.NO_REQUESTS, description
 
-    def notes(self, number: int | None, *, is_whole: bool) -> list[str]:
+    def notes(self, number: int, *, is_whole: bool) -> list[str]:
         """Return notes on the data that could not be read.
 
-        ``number`` is the connection's number, or ``None`` if it had no exchanges. Unless ``is_whole``, the user
-        selected the packets, and a missing handshake gets no note.
+        ``number`` is the connection's number. Unless ``is_whole``, the user selected the packets, and a missing
+        handshake gets no note.
         """
-        if number is None:
-            # Programs written for earlier releases pass ``None``. A capture adds up such connections instead.
-            outcome, example = self.diagnose()
-            counts = PacketCounts()
-            counts.add(outcome, example, count=self.connection.payload_packets)
-            return list(counts.format_notes())
         return [f"connection {number}: {note}" for note in self._iter_notes(is_whole=is_whole)]
 
     def _iter_notes(self, *, is_whole: bool) -> Iterator[str]:

@@ -21,7 +21,7 @@ With a smaller number, as ``tap --save`` writes, it starts a new connection once
 from __future__ import annotations
 
 import math
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from kafkaproto.captures.packets import ACK, FIN, RST, SYN, Segment
@@ -370,19 +370,3 @@ def _have_different_starts(first: Stream, second: Stream) -> bool:
 def _get_packet_number(part: Part) -> int:
     _, segment = part
     return segment.packet
-
-
-def reassemble(segments: Iterable[Segment]) -> list[Connection]:
-    """Return the connections of all segments, in the order of their first packets."""
-    table = ConnectionTable()
-    merged_connections = []
-    for segment in segments:
-        new_connection = table.add(segment)
-        if new_connection is not None:
-            merged_connections.append(new_connection)
-
-    distinct_connections = []
-    for connection in merged_connections:
-        distinct_connections.append(connection)
-        distinct_connections += table.separate(connection)
-    return distinct_connections

@@ -15,7 +15,7 @@ from kafkaproto.config import validators
 from kafkaproto.config.builtin_validators import CLIENT_MATCH, VALIDATORS_BY_DESCRIPTION
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef, Importance
 from kafkaproto.config.limits import SWEPT_PARTS, build_validator, get_limits, parse_limits
-from kafkaproto.config.release_history import HISTORY_FILE, load_facts  # noqa: F401 - a released name
+from kafkaproto.config.release_history import load_facts
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import STRICT_LISTS, ConfigType
 from kafkaproto.protocol.releases import RELEASES, is_since
@@ -23,18 +23,6 @@ from kafkaproto.schema.config_facts import config_facts
 
 LOG_LEVELS = ("FATAL", "ERROR", "WARN", "INFO", "DEBUG", "TRACE")
 """The levels that a logger can have (KIP-412)."""
-
-NEW_TOPIC_CONFIGS: Mapping[str, frozenset[str]] = {
-    "4.4": frozenset(
-        {
-            "errors.deadletterqueue.group.enable",
-            "max.decompressed.message.bytes",
-            "remote.copy.lag.bytes",
-            "remote.copy.lag.ms",
-        }
-    )
-}
-"""Kept for compatibility. `definitions` returns the topic configs of any release."""
 
 _Facts = Mapping[str, Any]
 """The JSON object that describes one config: its type, default, importance and so on."""

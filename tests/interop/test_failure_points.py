@@ -17,7 +17,6 @@ from pathlib import Path
 import pytest
 import trio
 
-from kafkaproto.captures.conversations import Exchange
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
@@ -89,12 +88,20 @@ def replace_leader(quorum, leader) -> None:
 async def unregister_during_leader_change(tools, quorum, leader) -> Completed:
     """Run Kafka's tool through a proxy that holds UnregisterController until another controller is elected."""
 
-    async def on_request(exchange: Exchange) -> None:
-        if exchange.api_key == ApiKey.UNREGISTER_CONTROLLER:
-            await trio.to_thread.run_sync(replace_leader, quorum, leader)
+    async def connect(address):
+        stream = await trio.open_tcp_stream(address.host, address.port)
+        send_all = stream.send_all
+
+        async def hold_and_send(frame):
+            if int.from_bytes(frame[4:6]) == ApiKey.UNREGISTER_CONTROLLER:
+                await trio.to_thread.run_sync(replace_leader, quorum, leader)
+            await send_all(frame)
+
+        stream.send_all = hold_and_send
+        return stream
 
     async with trio.open_nursery() as nursery:
-        proxy = Tap(SchemaSet.bundled(), nursery, exchanged=lambda *_: None, note=print, asked=on_request)
+        proxy = Tap(SchemaSet.bundled(), nursery, exchanged=lambda *_: None, note=print, connect=connect)
         proxy_address = await proxy.listen(Address("127.0.0.1", port=0), Address.parse(leader.bootstrap))
         arguments = ("unregister-controller", "--bootstrap-controller", str(proxy_address), "--id", str(STALE_ID))
         result = await trio.to_thread.run_sync(tools.cluster, *arguments)

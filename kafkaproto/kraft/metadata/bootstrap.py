@@ -8,10 +8,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable, Iterator, Mapping
 
-# The redundant aliases re-export these names, which remain importable from this module for compatibility.
-from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS as DEFAULT_MIN_INSYNC_REPLICAS  # noqa: PLC0414
-from kafkaproto.constants import MIN_INSYNC_REPLICAS as MIN_INSYNC_REPLICAS  # noqa: PLC0414
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange

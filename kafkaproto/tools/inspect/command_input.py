@@ -91,11 +91,6 @@ def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[byt
         return _decode_blocks(source, text_or_stream, arguments.form)
 
 
-def read_traffic(arguments: argparse.Namespace, word: str | None, schemas: SchemaSet) -> Iterator[Capture]:
-    """Yield the requests and responses in the input, in parts. Raises the errors of ``read_blocks``."""
-    yield from parse_traffic(schemas, read_packets_or_blocks(arguments, word))
-
-
 def read_packets_or_blocks(
     arguments: argparse.Namespace, inline_data: str | None
 ) -> Iterator[Packet] | Sequence[bytes]:

@@ -85,8 +85,6 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("--schemas", type=Path, metavar="PATH", help="use the definitions in this directory or jar")
     add_show_secrets(parser)
-    # Earlier releases accepted this abbreviation, which --share-group-state-decoder would make ambiguous.
-    parser.add_argument("--sh", dest="show_secrets", action="store_true", help=argparse.SUPPRESS)
     return parser
 
 

@@ -51,7 +51,6 @@ class Tap:
       the response has arrived or can no longer arrive.
     * ``note`` is called with other messages about a connection.
     * ``save`` records all traffic, with the real addresses of the nodes.
-    * ``asked`` is awaited with each request, before the request is forwarded to its node.
     * ``connect`` opens a stream to a node, or raises ``OSError``.
 
     An ``OSError`` of ``exchanged``, ``note`` or ``save`` is raised in the nursery.
@@ -64,14 +63,12 @@ class Tap:
         exchanged: Callable[[int, CapturedConnection, Exchange], None],
         note: Callable[[str], None],
         save: CaptureWriter | None = None,
-        asked: Callable[[Exchange], Awaitable[None]] | None = None,
         connect: Callable[[Address], Awaitable[trio.SocketStream]] | None = None,
     ) -> None:
         self.schemas = schemas
         self.exchanged = exchanged
         self.note = note
         self.save = save
-        self.asked = asked
         self.numbers = count(1)
         """Numbers the requests of all connections."""
         self._connect = connect or _open_stream
@@ -216,16 +213,14 @@ class _Relay:
     async def _pump_requests(self) -> None:
         while data := await self._client.receive_some(_RECEIVE_BYTES):
             self._record(data, by_client=True)
-            for exchange in self._parse_requests(data):
-                if self._tap.asked is not None:
-                    await self._tap.asked(exchange)
+            self._parse_requests(data)
             await self._server.send_all(data)
         await self._server.send_eof()
 
-    def _parse_requests(self, data: bytes) -> list[Exchange]:
-        """Parse the client's next bytes, and return an exchange for each request that they complete."""
+    def _parse_requests(self, data: bytes) -> None:
+        """Parse the client's next bytes, and start an exchange for each request that they complete."""
         if not self._is_parsing:
-            return []
+            return
 
         exchanges = list(self._conversation.add_client_piece(Piece(_NO_PACKET, time.time(), data)))
         # The preamble precedes the first request: a TLS handshake, or a PROXY header that names the original client.
@@ -249,7 +244,6 @@ class _Relay:
         elif not self._conversation.requests.is_exact:
             # The parser has lost track of the frame boundaries.
             self._stop_parsing("does not use the Kafka protocol")
-        return exchanges
 
     def _stop_parsing(self, reason: str) -> None:
         """Report the reason, and forward the rest of this connection unchanged."""

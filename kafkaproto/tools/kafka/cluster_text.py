@@ -96,14 +96,6 @@ def _describe_api(api_key: int, node_range: ApiRange | None, client_api: ApiFact
     return f"{label}: {versions} [{usability}]"
 
 
-def decommission_lines(controller_id: int, result: Decommission, *, dry_run: bool) -> Iterator[str]:
-    """Yield the checks of a decommission, followed by the lines of `format_decommission_result`."""
-    yield f"Checks of controller {controller_id}:"
-    yield from (f"  ok: {check}" for check in result.checks)
-    yield from (f"  not checked: {subject}" for subject in result.not_checked)
-    yield from format_decommission_result(result, dry_run=dry_run)
-
-
 def format_decommission_result(result: Decommission, *, dry_run: bool) -> Iterator[str]:
     """Yield a line that says what was or would be written, followed by the fields of the record."""
     record = result.record

@@ -56,14 +56,6 @@ def read_properties(path: Path) -> Mapping[str, str]:
         raise ToolError(f"{path}: not a properties file: {error.rule}") from None
 
 
-def parse_int(text: str, where: str) -> int:
-    """Parse an integer. Raises ``ToolError``, whose message begins with ``where``, the origin of the text."""
-    try:
-        return int(text)
-    except ValueError:
-        raise ToolError(f"{where}: {text!r} is not a number") from None
-
-
 def parse_endpoints(properties: Mapping[str, str], setting: str, path: str) -> dict[str, RaftEndpoint]:
     """Return the endpoints in a listeners setting, by listener name. Raises ``ToolError``."""
     import socket

@@ -54,14 +54,12 @@ _ConfigEntryT = TypeVar("_ConfigEntryT", bound=_ConfigEntry)
 
 
 def check_and_forward(
-    node: NodeState,
     context: RequestContext,
     check: Callable[[Resource, _ResourceEntryT], Outcome | None],
     respond: Callable[[Iterable[Result]], Message],
 ) -> ControllerResult | ForwardedRequest:
     """Validate the resources of an AlterConfigs or IncrementalAlterConfigs request, and forward the valid ones.
 
-    * ``node`` is unused, and kept because the signature was released.
     * ``check`` receives a resource and its entry in the request. It returns ``None`` to have the resource forwarded,
       and otherwise returns the resource's outcome or raises ``ApiError``.
     * ``respond`` builds the response from the results of all resources, in the order of the request.

@@ -40,7 +40,7 @@ class _Display(Monitor):
     """
 
     def __init__(self, bar: Bar, settings: AnySettings, redactor: Redactor) -> None:
-        super().__init__(self._show_progress)
+        super().__init__()
         self._bar = bar
         self._task = bar.add_task("starting", total=None)
         self._redactor = redactor
@@ -65,7 +65,7 @@ class _Display(Monitor):
                 verdict = f"{result.shown} (dead letters)"
             self._print(f"[{progress.done}/{progress.total}] {result.name}: {verdict}", "" if result.right else "red")
 
-    def _show_progress(self, progress: Progress) -> None:
+    def show_progress(self, progress: Progress) -> None:
         if not progress.done and self._is_long and progress.total * self._repeat > 1:
             repetitions = f", each at least {self._repeat:,} times" if self._repeat > 1 else ""
             self._print(f"running {format_count(progress.total, 'case')}{repetitions}")

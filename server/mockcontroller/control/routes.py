@@ -136,12 +136,10 @@ def _validate_names(body: Iterable[str], body_type: type) -> None:
 
 
 def _validate_fork_body(body: ForkBody) -> None:
-    """Raise `OptionError` for an unknown option, or for a value such as "false", which would count as true."""
+    """Raise `OptionError` for an unknown option, or for a value that is no boolean, such as "false"."""
     _validate_names(body, ForkBody)
     for name, value in body.items():
-        # Earlier releases used the value's truthiness, which gave the intended result for these values too.
-        is_true_text = str(value).lower() in ("true", "1", "yes", "on")
-        if value not in (True, False, None, "") and not is_true_text:
+        if not isinstance(value, bool | None):
             raise OptionError(f"{name}: expected a JSON boolean")
 
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import logging
 
-from mockcontroller.controller.commits import CommitPipeline
 from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
@@ -16,12 +15,9 @@ logger = logging.getLogger("mockcontroller.controller")
 
 
 class BrokerFencing:
-    """Fences the brokers whose sessions expire, while its ``watch`` timer runs.
+    """Fences the brokers whose sessions expire, while its ``watch`` timer runs."""
 
-    The ``pipeline`` argument is unused, and is accepted for compatibility.
-    """
-
-    def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
+    def __init__(self, state: NodeState, task: EventQueue) -> None:
         self._state = state
         self.watch = Timer(
             task, self._get_seconds_left, act=lambda: self._fence_expired, is_steady=lambda: state.is_active

@@ -121,8 +121,8 @@ class Controller:
         # These components register commit callbacks, which run in the order of creation.
         self._leadership = Leadership(self._state, self._queue, self._pipeline, self.answer)
         self._registration = SelfRegistration(self._state, self._queue, self._leadership)
-        fencing = BrokerFencing(self._state, self._queue, self._pipeline)
-        elections = create_periodic_elections(self._state, self._queue, self._pipeline)
+        fencing = BrokerFencing(self._state, self._queue)
+        elections = create_periodic_elections(self._state, self._queue)
         self._timers = [fencing.watch, *(election.watch for election in elections)]
         self._combined_nodes: CombinedNodes | None = None
         if self._state.raft.broker_state.endpoints:

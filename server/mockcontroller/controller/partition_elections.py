@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from mockcontroller.controller.commits import CommitPipeline
 from mockcontroller.controller.event_queue import EventQueue, Timer
 from mockcontroller.state.node import NodeState
 
@@ -20,16 +19,12 @@ if TYPE_CHECKING:
 
 
 class PeriodicElection:
-    """Applies the partition event that ``elect`` builds every ``interval_s`` seconds, while its ``watch`` timer runs.
-
-    The ``pipeline`` argument is unused, and is accepted for compatibility.
-    """
+    """Applies the partition event from ``elect`` every ``interval_s`` seconds, while its ``watch`` timer runs."""
 
     def __init__(
         self,
         state: NodeState,
         task: EventQueue,
-        pipeline: CommitPipeline,
         interval_s: float,
         elect: Callable[[NodeState], PartitionEvent],
     ) -> None:
@@ -67,15 +62,15 @@ class PeriodicElection:
             await apply_in_batches(node, lambda: self._elect(node))
 
 
-def create_periodic_elections(state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> list[PeriodicElection]:
+def create_periodic_elections(state: NodeState, task: EventQueue) -> list[PeriodicElection]:
     """Create the periodic elections that the node's options enable."""
     options = state.config.values
     unclean_interval_s = options["unclean_leader_election_interval_ms"] / 1000
-    elections = [PeriodicElection(state, task, pipeline, unclean_interval_s, elect=_build_unclean_election)]
+    elections = [PeriodicElection(state, task, unclean_interval_s, elect=_build_unclean_election)]
 
     if options["auto_leader_rebalance_enable"]:
         preferred_interval_s = options["leader_imbalance_check_interval_seconds"]
-        elections.append(PeriodicElection(state, task, pipeline, preferred_interval_s, elect=_build_preferred_election))
+        elections.append(PeriodicElection(state, task, preferred_interval_s, elect=_build_preferred_election))
     return elections
 
 

@@ -261,15 +261,8 @@ def _convert_record(message: Message, version: int) -> Mapping[str, Any]:
     return data
 
 
-def state_shape(cluster: Cluster) -> StateShape:
-    """Return the cluster's current state."""
-    image = cluster.state.committed
-    metadata = _convert_by_type(image, image.records())
-    return _build_state(cluster, {name: list(records) for name, records in metadata.items()})
-
-
 async def stream_state(cluster: Cluster, types: Collection[str] | None = None) -> StateShape:
-    """Like `state_shape`, with iterators in place of the lists of records, which convert them as they are read."""
+    """Return the cluster's current state, with iterators that convert the records as they are read."""
     # Both are copied before the first checkpoint, so that they show the same moment.
     state = _build_state(cluster, metadata={})
     image = cluster.state.committed.clone()
@@ -316,10 +309,3 @@ def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]
         "voters": sorted(cluster.state.voter_ids),
         "metadata": metadata,
     }
-
-
-def upgrade_shape(cluster: Cluster, release_version: str | None) -> UpgradeShape:
-    """Return the report of ``explain-upgrade --plan``, from the leader's state, or any node's without a leader."""
-    from mockcontroller.embedded.upgrade_view import UpgradeView
-
-    return UpgradeView(cluster, release_version).render()

@@ -69,17 +69,15 @@ class NamedStruct(NamedTuple):
         return cls(message, message.NAME)
 
 
-def error_response(
-    schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None = None, *, per_item: bool = False
-) -> Message:
+def error_response(schema_set: SchemaSet, request: Request, code: ErrorCode, message: str | None = None) -> Message:
     """Build the response that rejects ``request`` with ``code``.
 
     If the response has a top-level error code in that version, the code goes there. Otherwise there is one result for
     each item that the request names, with the fields copied that request and response have in common. A request that
-    names nothing gets no results. ``message`` is added if there is a field for it. ``per_item`` ignores the top-level
-    error code. The `APIS_THAT_REPEAT_ERRORS` get the code in both places.
+    names nothing gets no results. ``message`` is added if there is a field for it. The `APIS_THAT_REPEAT_ERRORS` get
+    the code in both places.
     """
-    return _RejectionBuilder(schema_set, request, code, message).build(per_item=per_item)
+    return _RejectionBuilder(schema_set, request, code, message).build()
 
 
 def build_timeout_response(schema_set: SchemaSet, request: Request) -> Message:

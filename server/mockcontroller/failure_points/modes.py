@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.event_loops import unwrap_exception_group
@@ -22,7 +22,7 @@ from mockcontroller.failure_points.delivery.model.settings import COMMAND_SETTIN
 from mockcontroller.failure_points.delivery.subject.application import build_command, has_own_state
 from mockcontroller.failure_points.process.client_under_test import ClientUnderTest, Command
 from mockcontroller.failure_points.process.commands import parse_command
-from mockcontroller.failure_points.report.monitor import Monitor, Progress
+from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.node.errors import RealBrokerError
 from mockcontroller.options.table import flag
@@ -99,21 +99,6 @@ def build_redactor(options: Mapping[str, Any], commands: Sequence[Command], sett
     """Return the redactor for the reports of a trial."""
     has_requests = isinstance(settings, DeliverySettings) and settings.output_http is not None
     return Redactor(options, [word for command in commands for word in command.words], has_requests=has_requests)
-
-
-async def run_every_fault(
-    subject: ClientUnderTest,
-    options: Mapping[str, Any],
-    settings: AnySettings,
-    report: Callable[[Progress], None] = lambda _: None,
-    setup: ClientUnderTest | None = None,
-) -> Report:
-    """Run a trial like `run_trial`, but with the signature that released versions have published.
-
-    ``settings`` need not be validated yet, since this function validates them. The callback ``report`` receives only
-    the progress, and no results.
-    """
-    return await run_trial(subject, options, build_settings(settings._asdict(), options), Monitor(report), setup)
 
 
 async def run_trial(

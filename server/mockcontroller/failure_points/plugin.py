@@ -51,8 +51,7 @@ def every_fault(request: pytest.FixtureRequest) -> EveryFault:
         if report.failing_risks:
             pytest.fail("\n".join(map(str, report.failing_risks)), pytrace=False)
         for risk in report.risks:
-            if risk.message not in report.warnings:
-                _add_to_summary(str(risk), request.node)
+            _add_to_summary(str(risk), request.node)
         # The warnings are issued last, since a warning filter may turn the first one into an exception.
         for warning in report.warnings:
             _warn(warning)
@@ -85,8 +84,8 @@ def _add_to_summary(text: str, test: pytest.Item) -> None:
 def _warn(text: str) -> None:
     """Issue a warning that points at the line of the test.
 
-    A warning about ``stale-read`` is never raised as an exception, even if a filter turns warnings into errors. Test
-    suites that pass with a released version therefore still pass.
+    A warning about ``stale-read`` is never raised as an exception, even if a filter turns warnings into errors, since
+    that fault fails a test only if ``faults`` names it.
     """
     from mockcontroller.options.faults import STALE_READ
 

@@ -28,8 +28,8 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
     """Builds a response that has an injected error.
 
     For a ``proxied`` broker, the response has Kafka's form: the error of a topic or partition is only in that item's
-    result. The mock's own listeners set only the outermost error code and set no field to null, because programs
-    written for released versions expect that form.
+    result. The mock's own listeners set only the outermost error code and set no field to null, so that any error can
+    reject any request, even one that names no item.
     """
 
     def __init__(

@@ -1,7 +1,7 @@
 """Which requests the faults of a cluster can reach, so that no fault is accepted and then ignored in silence.
 
 A fault that cannot work with ``--proxy-brokers`` is rejected. Any other that cannot reach its requests only gets a
-warning, so that programs written for earlier versions keep working.
+warning, since a test may set the same faults for clusters with different listeners or releases.
 """
 
 from __future__ import annotations

@@ -53,7 +53,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
         check_names(resource, entry.configs)
         check_broker(node, resource, lambda: _compute_new_values(node, resource, entry.configs))
 
-    return config_validation.check_and_forward(node, context, check=validate_resource, respond=_build_response)
+    return config_validation.check_and_forward(context, check=validate_resource, respond=_build_response)
 
 
 def _build_response(results: Iterable[Result]) -> AlterConfigsResponse:

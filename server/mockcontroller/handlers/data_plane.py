@@ -53,9 +53,6 @@ REFUSED: Mapping[ApiKey, ErrorCode] = {
 }
 """The error code of each rejected API."""
 
-EMPTY = (ApiKey.LIST_GROUPS, ApiKey.LIST_TRANSACTIONS, ApiKey.DESCRIBE_LOG_DIRS)
-"""Unused, and kept because it is a released name. These APIs have their own handlers."""
-
 
 def point_to_real_brokers(node: NodeState) -> None:
     """Log once how to reach a real broker, or how to start one."""

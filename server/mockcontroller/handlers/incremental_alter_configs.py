@@ -83,7 +83,7 @@ def check_and_forward(node: NodeState, context: RequestContext) -> ControllerRes
         check_broker(node, resource, lambda: _compute_values_on_broker(node, resource, entry.configs))
         return None
 
-    return config_validation.check_and_forward(node, context, check=handle_resource, respond=_build_response)
+    return config_validation.check_and_forward(context, check=handle_resource, respond=_build_response)
 
 
 def _build_response(results: Iterable[Result]) -> IncrementalAlterConfigsResponse:

@@ -37,9 +37,6 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
 
-FIRST_RELEASE = "4.0"
-"""Unused, and kept because it is a released name. The handler uses `KRAFT_VERSION_UPGRADE`."""
-
 
 @decides_itself(ApiKey.UPDATE_RAFT_VOTER, operation=AclOperation.CLUSTER_ACTION)
 def update_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult:

@@ -24,13 +24,13 @@ APPLIED_OPTIONS = _index_by_property(
 """The option that each of these properties sets."""
 
 REQUIRED_OPTIONS = {
-    # Programs written for earlier releases rely on the mock's own ids, and on the permissions that they have set.
+    # A production file must neither renumber a test's nodes nor lock out its clients.
     "node.id": "node_id",
     "broker.id": "node_id",
     "controller.quorum.voters": "static_voters",
     AUTHORIZER: "authorizer",
     **_index_by_property(("super_users", "allow_everyone_if_no_acl_found")),
-    # They also rely on its timers and limits: the fetch timeout of production can outlast a test.
+    # The timers and limits of production can make a test time out.
     **_index_by_property(_TIMERS),
     **LIMIT_PROPERTIES,
     # A file's retention must not delete segments of an existing data directory.

@@ -1,6 +1,7 @@
 """Takes the mock's options from the properties of ``--config`` and ``--override`` that mean the same.
 
-An unusable value gets only a warning, because earlier releases started with it. No message here contains a value.
+An unusable value gets only a warning, since the file is written for Kafka and must work unedited.
+No message here contains a value.
 """
 
 from __future__ import annotations

@@ -65,18 +65,6 @@ def wait_until(condition: Callable[[], bool], what: str) -> None:
         time.sleep(POLL_S)
 
 
-def free_port() -> int:
-    """Return a port of 127.0.0.1 that is free now.
-
-    The system may assign it to the next socket that binds port 0, so prefer `reserve_port`. Unlike a reserved port,
-    it can be bound without SO_REUSEADDR.
-    """
-    with socket.socket() as probe:
-        probe.bind(("127.0.0.1", 0))
-        port: int = probe.getsockname()[1]
-        return port
-
-
 def reserve_port() -> int:
     """Reserve a port of 127.0.0.1 for a node that is about to start.
 

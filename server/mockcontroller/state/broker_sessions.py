@@ -125,12 +125,6 @@ class BrokerSessions:
         for broker in brokers:
             self._sessions.pop((broker.broker_id, broker.epoch), None)
 
-    def end_expired(self, brokers: Brokers, epoch: int) -> list[BrokerRegistration]:
-        """End the expired sessions, and return their brokers."""
-        expired = self.list_expired(brokers, epoch)
-        self.end(expired)
-        return expired
-
     def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:
         """Return the time until the next session expires, or ``None`` if there are no sessions."""
         sessions = self._iter_sessions(brokers, epoch)

@@ -10,11 +10,9 @@ import pytest
 
 from kafkaproto.captures import capture as capture_module
 from kafkaproto.captures.capture import read_capture, read_input
-from kafkaproto.captures.flows import Flow
 from kafkaproto.captures.headers import RAW
 from kafkaproto.captures.packets import segment_of
 from kafkaproto.captures.pcap_reader import Packet, read_packets
-from kafkaproto.captures.tcp_reassembly import reassemble
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.captures import builders
@@ -51,13 +49,6 @@ def assert_notes_beside_kafka(others, *, notes):
 @pytest.mark.parametrize(("link", "data", "reason"), SKIPPED, ids=[reason for *_, reason in SKIPPED])
 def test_skipped_packets_are_counted(link, data, reason):
     assert_notes_beside_kafka([(link, data)] * 2, notes=[f"skipped 2 packets: {reason}"])
-
-
-def test_flow_without_exchanges_reports_the_same_note_as_the_capture():
-    """Only connections with exchanges are numbered."""
-    (connection,) = reassemble(map(segment_of, number_packets([PLAIN])))
-    (note,) = read_ip_packets([PLAIN]).notes
-    assert Flow(BUNDLED, connection).notes(number=None, is_whole=True) == [note]
 
 
 def test_packets_that_cannot_hide_a_request_get_no_note():

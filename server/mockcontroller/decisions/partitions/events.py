@@ -279,11 +279,6 @@ def handle_broker_unfenced(node: NodeState, broker_id: int) -> list[PartitionCha
     return PartitionEvent.returning(broker_id).build_records(node)
 
 
-def handle_unclean_shutdown(node: NodeState, broker_id: int) -> list[PartitionChangeRecord]:
-    """Build the records that remove a broker from every ISR and ELR."""
-    return PartitionEvent.leaving(broker_id, crashed=True).build_records(node)
-
-
 def handle_directories_offline(
     node: NodeState, broker_id: int, lost: Collection[uuid.UUID]
 ) -> list[PartitionChangeRecord]:
@@ -294,11 +289,6 @@ def handle_directories_offline(
 def elect_preferred(node: NodeState) -> list[PartitionChangeRecord]:
     """Build the records of a preferred leader election for all partitions."""
     return PartitionEvent.preferred_election(node).build_records(node)
-
-
-def elect_unclean(node: NodeState) -> list[PartitionChangeRecord]:
-    """Build the records of an unclean leader election for the leaderless partitions whose topic allows it."""
-    return PartitionEvent.unclean_election(node).build_records(node)
 
 
 def choose_directory(node: NodeState, broker_id: int) -> uuid.UUID:

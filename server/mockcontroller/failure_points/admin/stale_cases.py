@@ -1,7 +1,7 @@
 """Builds the cases of the fault ``stale-read``, with which brokers show a write only after a delay, and their warnings.
 
-By default these cases are *advisory*, which means that a failure is only a warning. Otherwise they would fail clients
-that pass with a released version of every-fault.
+By default these cases are *advisory*, which means that a failure is only a warning. A client that shows stale metadata
+can be correct, as long as it does not depend on its own write.
 """
 
 from __future__ import annotations

@@ -18,10 +18,7 @@ from mockcontroller.options.table import suggest_name
 BROKER_ERRORS = "broker-errors"
 """The name of a fault that injects, at each request to a broker, the error that `TRANSIENT_ERRORS` has for its API."""
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
-"""The default of ``--faults`` for an admin client.
-
-`BROKER_ERRORS` is left out, because adding it would fail clients that pass with a released version of every-fault.
-"""
+"""The default of ``--faults`` for an admin client."""
 BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 UNROUTED_FAULT = "error=COORDINATOR_LOAD_IN_PROGRESS"
 """The fault that `BROKER_ERRORS` injects at an InitProducerId request without a transactional id.

@@ -32,9 +32,6 @@ FAILING_BY_DEFAULT = (
 )
 """The risks that may hide a loss. A trial with one of them has no evidence for a pass."""
 
-RISKS_AMONG_WARNINGS = (RiskCode.FAILED_WRITE, RiskCode.LATEST)
-"""The risks whose messages also appear in ``Report.warnings``, where programs for released versions look for them."""
-
 
 class NamedInput(NamedTuple):
     """An input record that is lost, or may be."""

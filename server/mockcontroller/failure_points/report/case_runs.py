@@ -46,7 +46,7 @@ class CaseRuns:
         self._scopes = [trio.CancelScope() for _ in cases]
         self._results: dict[int, Result] = {}
         self._progress = Progress(done=0, total=len(cases), wrong=0)
-        monitor.on_progress(self._progress)
+        monitor.show_progress(self._progress)
 
     @property
     def results(self) -> list[Result]:
@@ -84,7 +84,7 @@ class CaseRuns:
         done, total, wrong = self._progress
         self._progress = Progress(done + 1, total, wrong if result.right else wrong + 1)
         self._monitor.show_case(result, self._progress)
-        self._monitor.on_progress(self._progress)
+        self._monitor.show_progress(self._progress)
 
 
 def needs_run(results: Sequence[Result], repeat: int, *, slow_outcomes: Collection[Outcome] = ()) -> bool:

@@ -45,7 +45,7 @@ def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None
         test_case = ElementTree.SubElement(suite, "testcase", classname=name, name="run")
         ElementTree.SubElement(test_case, "error", message=report.error)
         suite.attrib.update(tests=str(case_count + 1), errors="1")
-    if remarks := [*report.other_warnings, *map(str, report.risks), *report.coverage_lines]:
+    if remarks := [*report.warnings, *map(str, report.risks), *report.coverage_lines]:
         ElementTree.SubElement(suite, "system-out").text = _replace_unprintable("\n".join(remarks))
     for element in suite.iter():
         element.attrib = {key: _replace_unprintable(value) for key, value in element.attrib.items()}

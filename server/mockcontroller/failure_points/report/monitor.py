@@ -23,9 +23,7 @@ class Monitor:
     The results that a monitor receives have not passed `Redactor.report`, so their findings may contain secrets.
     """
 
-    def __init__(self, on_progress: Callable[[Progress], None] = lambda _: None) -> None:
-        self.on_progress = on_progress
-        """Called before the first case, and after each."""
+    def __init__(self) -> None:
         self.build_report: Callable[[], Report] | None = None
         """A function that builds a report of the results so far, and that also works after the trial was cancelled.
 
@@ -34,6 +32,9 @@ class Monitor:
 
     def show_stage(self, text: str) -> None:
         """Show a stage of the trial that comes before the first case, such as "starting Kafka"."""
+
+    def show_progress(self, progress: Progress) -> None:
+        """Show the progress before the first case, and after each."""
 
     def show_wrong_run(self, result: Result) -> None:
         """Show the first wrong run of a case, before its repetitions."""

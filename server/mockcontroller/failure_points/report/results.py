@@ -260,15 +260,9 @@ class Report(NamedTuple):
         return [risk for risk in self.risks if risk.fails]
 
     @property
-    def other_warnings(self) -> list[str]:
-        """The entries of ``warnings`` that do not repeat the message of a risk."""
-        messages = {risk.message for risk in self.risks}
-        return [warning for warning in self.warnings if warning not in messages]
-
-    @property
     def notes(self) -> list[str]:
         """Sentences about what was not judged."""
-        notes = self.other_warnings
+        notes = list(self.warnings)
         if not self.changes_state and not self.compares_output:
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if not self.changes_state and self.compares_output and not self.has_output:

@@ -1,6 +1,6 @@
 """Warns of properties and options that have no effect on real brokers.
 
-They are not rejected, because programs written for earlier releases may pass them.
+They are not rejected, so that one set of options can serve mock brokers and real ones.
 """
 
 from __future__ import annotations

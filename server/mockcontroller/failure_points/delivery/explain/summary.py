@@ -15,7 +15,6 @@ from mockcontroller.failure_points.cases.points import (
     format_case,
     number_requests,
 )
-from mockcontroller.failure_points.cases.risks import RISKS_AMONG_WARNINGS
 from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
 from mockcontroller.failure_points.delivery.explain.case_warnings import CaseWarnings
 from mockcontroller.failure_points.delivery.explain.inputs import MAX_NAMED_CASES
@@ -88,20 +87,18 @@ class Summary:
             has_output_command=ledger.outputs.has_command,
             fates=self._usual_fates.count_inputs(),
         )
-        risks = self.risks.list_risks()
         warnings = [
             *list_baseline_warnings(self._baseline, self._fetched_topics),
             *selection.warnings,
             *self._list_warnings(results),
         ]
-        warnings += [risk.message for risk in risks if risk.code in RISKS_AMONG_WARNINGS]
         return Report(
             points=list(number_requests(ledger.requests)),
             results=results,
             seconds=0.0,
             record_count=coverage.output,
             warnings=warnings,
-            risks=risks,
+            risks=self.risks.list_risks(),
             error=error,
             coverage=coverage,
         )
