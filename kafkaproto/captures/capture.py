@@ -289,7 +289,7 @@ class _Timeline:
         self._limit_incomplete_frames(part)
         self._number_exchanges(response_horizon)
         for flow, exchange in self._release_exchanges():
-            if exchange.answer is None and flow.conversation is not None:
+            if exchange.response is None and flow.conversation is not None:
                 flow.conversation.forget(exchange)
             part.exchanges.append((flow.label, exchange))
         return part

@@ -39,14 +39,14 @@ _MAX_REJECTED_FRAMES = 100
 
 @dataclass(slots=True)
 class Exchange:
-    """A request and its response (``answer``), either of which may be ``None``.
+    """A request and its response, either of which may be ``None``.
 
     ``api_key`` and ``version`` are ``None`` for a response whose request was not captured, and for the headerless SASL
     tokens that follow SaslHandshake version 0. ``number`` is the exchange's position in a capture, from 1.
     """
 
     request: Frame | None
-    answer: Frame | None = None
+    response: Frame | None = None
     api_key: int | None = None
     version: int | None = None
     correlation_id: int | None = None
@@ -55,7 +55,7 @@ class Exchange:
     @property
     def begin(self) -> tuple[float, int]:
         """The time and packet number of the request, or else of the response. This is the sort key of exchanges."""
-        frame = self.request or self.answer
+        frame = self.request or self.response
         if frame is None:
             return 0.0, 0
         return frame.time, frame.packet
@@ -63,9 +63,9 @@ class Exchange:
     @property
     def answered_version(self) -> int | None:
         """The version of the response, which differs from the request's for an unsupported ApiVersions version."""
-        if self.answer is None or self.api_key is None or self.version is None:
+        if self.response is None or self.api_key is None or self.version is None:
             return None
-        return detect_response_version(self.answer.data, self.api_key, self.version)
+        return detect_response_version(self.response.data, self.api_key, self.version)
 
     @property
     def client_id(self) -> str | None:
@@ -190,12 +190,12 @@ class Conversation:
         # A SASL token has no correlation id, so any other frame may be the response to it.
         waiting = self._pending.get(correlation_id) or self._pending.get(None)
         if not waiting:
-            return Exchange(request=None, answer=frame, correlation_id=correlation_id)
+            return Exchange(request=None, response=frame, correlation_id=correlation_id)
 
         exchange = waiting.pop(0)
         if not waiting:
             del self._pending[exchange.correlation_id]
-        exchange.answer = frame
+        exchange.response = frame
         return exchange
 
 

@@ -1,6 +1,6 @@
 """Reads the Kafka traffic on one captured TCP connection, whose start, end or one direction may be missing.
 
-An *exchange* is a request with its response (``answer``). A *horizon* is the packet number up to which one direction is
+An *exchange* is a request with its response. A *horizon* is the packet number up to which one direction is
 read. A *route* is a source, a destination and a tunnel. A connection that was captured at several points, as before and
 after NAT, has several routes in each direction.
 """
@@ -98,7 +98,7 @@ class Flow:
 
     def awaits_response(self, exchange: Exchange) -> bool:
         """Return whether the exchange's response may still come."""
-        if exchange.answer is not None or self._has_ended:
+        if exchange.response is not None or self._has_ended:
             return False
         # Kafka responds in the order of the requests, so the response to a later request ends the wait.
         if exchange.begin < self._last_completed_begin:
@@ -187,8 +187,8 @@ class Flow:
 
     def _discard(self, exchange: Exchange) -> None:
         """Count a response as skipped, because a connection without any request may use another protocol."""
-        if exchange.answer is not None:
-            self._skipped_bytes += len(exchange.answer.data)
+        if exchange.response is not None:
+            self._skipped_bytes += len(exchange.response.data)
 
     def _pair_with_peer(self, address: Address) -> tuple[Address, Address]:
         """Return the address and its peer. A socket that is connected to itself is its own peer."""
@@ -263,7 +263,7 @@ class Flow:
                 if is_whole_frame and not self._is_tls and server in (None, address):
                     server, client = self._pair_with_peer(address)
                     self.addresses = (client, server)
-                    yield Exchange(request=None, answer=Frame(packet, time, data, frame_size))
+                    yield Exchange(request=None, response=Frame(packet, time, data, frame_size))
                 else:
                     self._skipped_bytes += len(data)
                     self._missing_bytes += missing

@@ -1,6 +1,6 @@
 """Formats requests and their responses, as a summary line or as complete JSON.
 
-An *exchange* is a request frame with its response frame (``answer``). Either may be missing from a capture. An
+An *exchange* is a request frame with its response frame. Either may be missing from a capture. An
 *explanation* is the table of a frame's fields, with one row for each.
 """
 
@@ -65,7 +65,7 @@ class ExchangeFormatter:
 
     def summarize_response(self, exchange: Exchange) -> str:
         """Return a summary of the response, or the reason why it cannot be decoded."""
-        if exchange.answer is None and not expects_response(self._schemas, exchange):
+        if exchange.response is None and not expects_response(self._schemas, exchange):
             return "no response expected"
         response = self._decode_response(exchange)
         if isinstance(response, str):
@@ -116,13 +116,13 @@ class ExchangeFormatter:
         return expand_nested(self._schemas, explanation, topics=self._summarizer.topics)
 
     def _explain_response(self, exchange: Exchange, request: Explanation | None) -> Explanation | None:
-        if exchange.answer is None:
+        if exchange.response is None:
             return None
         version = exchange.answered_version
         if exchange.api_key is None or version is None:
-            explanation = _explain_sasl_token(exchange.answer)
+            explanation = _explain_sasl_token(exchange.response)
         else:
-            explanation = explain_response(self._schemas, exchange.answer.data, exchange.api_key, version)
+            explanation = explain_response(self._schemas, exchange.response.data, exchange.api_key, version)
         return expand_nested(self._schemas, explanation, topics=self._summarizer.topics, request=request)
 
     def _decode_request(self, exchange: Exchange) -> Message | str:
@@ -140,7 +140,7 @@ class ExchangeFormatter:
 
     def _decode_response(self, exchange: Exchange) -> Message | str:
         """Return the body of the response, or a text to show instead."""
-        frame = exchange.answer
+        frame = exchange.response
         if frame is None:
             return "no answer"
         api_key = exchange.api_key
@@ -172,7 +172,7 @@ def _unwrap_envelope(request: EnvelopeRequest, response: EnvelopeResponse | None
     api_key, version = peek(request_data)
     return Exchange(
         request=Frame(packet=0, time=0.0, data=request_data, size=len(request_data)),
-        answer=Frame(packet=0, time=0.0, data=response_data, size=len(response_data)),
+        response=Frame(packet=0, time=0.0, data=response_data, size=len(response_data)),
         api_key=api_key,
         version=version,
     )

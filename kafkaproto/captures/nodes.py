@@ -31,20 +31,20 @@ def may_name_nodes(schema: MessageSchema, version: int) -> bool:
     return False
 
 
-def named_nodes(answer: Struct, within_node: bool = False) -> Iterator[NamedNode]:
-    """Yield the structs in the response ``answer`` that have the address of a node.
+def named_nodes(response: Struct, within_node: bool = False) -> Iterator[NamedNode]:
+    """Yield the structs in the response ``response`` that have the address of a node.
 
     An address counts only in or below a struct with a node id, because responses also hold the addresses of Kafka
     Streams applications. ``within_node`` is true if an enclosing struct has a node id.
     """
-    is_node = within_node or not _NODE_ID_FIELDS.isdisjoint(answer.FIELDS)
-    if is_node and "host" in answer.FIELDS:
-        node = cast("NamedNode", answer)
+    is_node = within_node or not _NODE_ID_FIELDS.isdisjoint(response.FIELDS)
+    if is_node and "host" in response.FIELDS:
+        node = cast("NamedNode", response)
         if node.host and node.port > 0:
             yield node
 
-    for name in answer.FIELDS:
-        value = getattr(answer, name)
+    for name in response.FIELDS:
+        value = getattr(response, name)
         elements = value if isinstance(value, list | tuple) else (value,)
         for element in elements:
             if isinstance(element, Struct):

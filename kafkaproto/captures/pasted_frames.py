@@ -57,7 +57,7 @@ def _has_whole_frames(block: bytes) -> bool:
 
 def drop_chance_frames(schemas: SchemaSet, exchanges: Sequence[Exchange]) -> tuple[list[Exchange], int]:
     """Return the exchanges without the frames that nothing shows to be responses, and the size of those frames."""
-    unmatched = [exchange.answer for exchange in exchanges if exchange.answer and not exchange.request]
+    unmatched = [exchange.response for exchange in exchanges if exchange.response and not exchange.request]
     has_requests = len(unmatched) < len(exchanges)
     # A single frame is not listed, so its reader decides what it is.
     keeps_unmatched = has_requests or len(unmatched) < 2 or _starts_with_responses(schemas, unmatched)
@@ -65,7 +65,7 @@ def drop_chance_frames(schemas: SchemaSet, exchanges: Sequence[Exchange]) -> tup
     kept = []
     dropped_bytes = 0
     for exchange in exchanges:
-        frame = None if exchange.request else exchange.answer
+        frame = None if exchange.request else exchange.response
         if frame is None or (keeps_unmatched and frame.size >= MIN_RESPONSE_BYTES):
             kept.append(exchange)
         else:

@@ -27,7 +27,7 @@ class ResponseCandidate(NamedTuple):
     api_key: int
     versions: tuple[int, ...]
     """The versions in which the bytes are a valid response, in ascending order."""
-    answer: Message
+    response: Message
     """The response, decoded in the highest of these versions."""
 
 
@@ -55,13 +55,13 @@ def is_plausible_response(schemas: SchemaSet, frame: bytes) -> bool:
 
     Validity alone is weak evidence: a response that has only numbers matches any bytes of its size.
     """
-    return any(_has_plausible_values(candidate.answer) for candidate in detect_responses(schemas, frame))
+    return any(_has_plausible_values(candidate.response) for candidate in detect_responses(schemas, frame))
 
 
 def is_evident_response(schemas: SchemaSet, frame: bytes) -> bool:
     """Return whether the frame is a plausible response with a string or an array, whose length confirms the match."""
     for candidate in detect_responses(schemas, frame):
-        response = candidate.answer
+        response = candidate.response
         values = (getattr(response, attribute) for attribute in response.FIELDS)
         if any(map(_is_text_or_array, values)) and _has_plausible_values(response):
             return True

@@ -108,17 +108,17 @@ class Summarizer:
                 return ", ".join(texts)
         return ""
 
-    def outcome(self, answer: Message) -> str:
+    def outcome(self, response: Message) -> str:
         """Return the errors in a response, each with its subject, or the `digest` of a response without errors."""
-        response_class = type(answer)
+        response_class = type(response)
         search = self._error_searches.get(response_class)
         if search is None:
-            search = self._plan_error_search(answer.schema(), answer.NAME)
+            search = self._plan_error_search(response.schema(), response.NAME)
             self._error_searches[response_class] = search
 
-        errors = self._find_errors_and_learn_topics(search, answer)
+        errors = self._find_errors_and_learn_topics(search, response)
         if not errors:
-            return self.digest(answer) or "done"
+            return self.digest(response) or "done"
         text = ", ".join(errors[:_MAX_ELEMENTS])
         if len(errors) > _MAX_ELEMENTS:
             text += ", …"

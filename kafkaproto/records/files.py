@@ -59,19 +59,19 @@ def write_atomically(path: Path, data: bytes) -> None:
         file.write(data)
 
 
-def make_directory(folder: Path) -> None:
+def make_directory(directory: Path) -> None:
     """Durably create a directory and its parents, for the owner only. An existing directory keeps its permissions."""
-    if not folder.exists():
-        make_directory(folder.parent)
-        folder.mkdir(mode=0o700, exist_ok=True)
-        sync_directory(folder.parent)
+    if not directory.exists():
+        make_directory(directory.parent)
+        directory.mkdir(mode=0o700, exist_ok=True)
+        sync_directory(directory.parent)
 
 
-def sync_directory(folder: Path) -> None:
+def sync_directory(directory: Path) -> None:
     """Flush the entries of a directory to disk. Windows does not support this, so nothing happens there."""
     if sys.platform == "win32":
         return
-    descriptor = os.open(folder, os.O_RDONLY)
+    descriptor = os.open(directory, os.O_RDONLY)
     try:
         os.fsync(descriptor)
     finally:

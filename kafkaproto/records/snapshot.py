@@ -63,9 +63,9 @@ def snapshot_id(path: Path) -> SnapshotId | None:
     return SnapshotId(int(end_offset), int(epoch))
 
 
-def snapshots(folder: Path) -> list[Path]:
+def snapshots(directory: Path) -> list[Path]:
     """Return the paths of the complete snapshots in a directory, oldest first."""
-    return sorted(path for path in folder.iterdir() if snapshot_id(path))
+    return sorted(path for path in directory.iterdir() if snapshot_id(path))
 
 
 class SnapshotWriter:
@@ -78,7 +78,7 @@ class SnapshotWriter:
 
     def __init__(
         self,
-        folder: Path,
+        directory: Path,
         *,
         end_offset: int,
         epoch: int,
@@ -89,7 +89,7 @@ class SnapshotWriter:
         codec: SchemaSet | None = None,
     ) -> None:
         self.id = SnapshotId(end_offset, epoch)
-        self.path = folder / self.id.file_name
+        self.path = directory / self.id.file_name
         self._atomic_file = open_atomically(self.path)
         self._codec = codec or SchemaSet.bundled()
         self._timestamp = timestamp
@@ -122,17 +122,17 @@ class SnapshotWriter:
             self._flush_batch()
 
     def __exit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
+        self, exc_type: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
     ) -> None:
         try:
-            if kind is None:
+            if exc_type is None:
                 self._flush_batch()
                 self._write_control([SnapshotFooterRecord()])
         except BaseException as write_error:
             # Passing the error on makes open_atomically discard the incomplete file.
             self._atomic_file.__exit__(type(write_error), write_error, write_error.__traceback__)
             raise
-        self._atomic_file.__exit__(kind, error, trace)
+        self._atomic_file.__exit__(exc_type, error, traceback)
 
     def _flush_batch(self) -> None:
         """Write the pending records as one batch."""

@@ -38,7 +38,7 @@ def first_voter(voter_id: int, directory_id: uuid.UUID, listener: str, host: str
 
 
 def write_first_snapshot(
-    folder: Path,
+    directory: Path,
     levels: Mapping[str, int],
     *,
     timestamp: int,
@@ -46,12 +46,12 @@ def write_first_snapshot(
     voters: Sequence[Voter] = (),
     records: Sequence[Message] = (),
 ) -> Path:
-    """Write the bootstrap snapshot at offset 0 into the log directory ``folder``, and return its path.
+    """Write the bootstrap snapshot at offset 0 into ``directory``, and return its path.
 
     The snapshot contains the feature ``levels`` followed by ``records``. For a dynamic quorum, it also contains
     ``kraft_version`` and ``voters``. ``timestamp`` is in ms. Raises ``OSError``.
     """
-    partition_directory = folder / METADATA_PARTITION
+    partition_directory = directory / METADATA_PARTITION
     make_directory(partition_directory)
 
     kraft_version_record = None
@@ -74,7 +74,7 @@ def write_first_snapshot(
 
 
 def write_bootstrap_checkpoint(
-    folder: Path,
+    directory: Path,
     levels: Mapping[str, int],
     *,
     timestamp: int,
@@ -82,20 +82,20 @@ def write_bootstrap_checkpoint(
     voters: Sequence[Voter] = (),
     records: Sequence[Message] = (),
 ) -> Path:
-    """Write ``bootstrap.checkpoint`` into the log directory ``folder``, and return its path.
+    """Write ``bootstrap.checkpoint`` into ``directory``, and return its path.
 
     The arguments are those of `write_first_snapshot`. In this older layout, the snapshot at offset 0 holds only the
     initial voters and their kraft.version, and is omitted if there are no voters.
     """
-    make_directory(folder)
+    make_directory(directory)
     if voters:
-        write_first_snapshot(folder, levels={}, timestamp=timestamp, kraft_version=kraft_version, voters=voters)
+        write_first_snapshot(directory, levels={}, timestamp=timestamp, kraft_version=kraft_version, voters=voters)
 
     # The file has the format of a snapshot, so it is written as one and then renamed.
-    with SnapshotWriter(folder, end_offset=0, epoch=0, timestamp=timestamp) as writer:
+    with SnapshotWriter(directory, end_offset=0, epoch=0, timestamp=timestamp) as writer:
         _append_bootstrap_records(writer, levels, records)
-    path = writer.path.replace(folder / BOOTSTRAP_SNAPSHOT)
-    sync_directory(folder)
+    path = writer.path.replace(directory / BOOTSTRAP_SNAPSHOT)
+    sync_directory(directory)
     return path
 
 
@@ -104,7 +104,7 @@ def _append_bootstrap_records(writer: SnapshotWriter, levels: Mapping[str, int],
         writer.append(record, version=0)
 
 
-def format_directory(folder: Path, properties: MetaProperties) -> None:
+def format_directory(directory: Path, properties: MetaProperties) -> None:
     """Create the directory if it is missing, and write its ``meta.properties``. Raises ``OSError``."""
-    make_directory(folder)
-    write_meta_properties(folder / META_PROPERTIES_FILE, properties)
+    make_directory(directory)
+    write_meta_properties(directory / META_PROPERTIES_FILE, properties)

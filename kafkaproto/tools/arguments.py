@@ -122,19 +122,19 @@ class DiscreetParser(argparse.ArgumentParser):
                 return subparser.find_command_parser(parsed)
         return self
 
-    def reject_unrecognized(self, words: Sequence[str]) -> NoReturn:
-        """Exit with a usage error for the unexpected arguments (``words``)."""
+    def reject_unrecognized(self, arguments: Sequence[str]) -> NoReturn:
+        """Exit with a usage error for the unexpected arguments."""
         # A subcommand has consumed its own options, unless they preceded it.
-        names = [word.partition("=")[0] for word in words]
+        names = [word.partition("=")[0] for word in arguments]
         misplaced = [name for name in names if name.startswith("--") and name in self._option_string_actions]
         if misplaced and self.parent_options:
             self.reject(f"{' '.join(misplaced)} must come after the command")
-        self.reject(self.describe_unrecognized(words))
+        self.reject(self.describe_unrecognized(arguments))
 
-    def describe_unrecognized(self, words: Sequence[str]) -> str:
-        """Return the error message for the unexpected arguments (``words``)."""
+    def describe_unrecognized(self, arguments: Sequence[str]) -> str:
+        """Return the error message for the unexpected arguments."""
         options = self.collect_options().union(self.parent_options)
-        return unrecognized(words, options, in_front=(*self.parent_options, *self._option_string_actions))
+        return unrecognized(arguments, options, in_front=(*self.parent_options, *self._option_string_actions))
 
     def parse_known_args(self, args: Sequence[str] | None = None, namespace: Any = None) -> Any:  # type: ignore[override]
         """Parse the known arguments. All arguments are stored meanwhile, so that ``error`` can redact them."""
@@ -259,18 +259,18 @@ def _redact_values(message: str, arguments: Sequence[str]) -> str:
     return message
 
 
-def unrecognized(words: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:
-    """Return the error message for the unexpected arguments ``words``, with a hint if an option is recognizable.
+def unrecognized(arguments: Sequence[str], options: Iterable[str], in_front: Collection[str] = ()) -> str:
+    """Return the error message for the unexpected arguments, with a hint if an option is recognizable.
 
     ``options`` are the valid option names, and ``in_front`` are the options that must come before the command.
     """
-    names = [argument.partition("=")[0] for argument in words if argument.startswith("--")]
+    names = [argument.partition("=")[0] for argument in arguments if argument.startswith("--")]
     hint = ""
     if misplaced := [name for name in names if name in in_front]:
         hint = f" ({' '.join(misplaced)} must come before the command)"
     elif suggestions := _suggest_options(names, options):
         hint = f" (did you mean {' '.join(suggestions)}?)"
-    return f"unrecognized arguments: {without_words(words)}{hint}"
+    return f"unrecognized arguments: {describe_without_values(arguments)}{hint}"
 
 
 def _suggest_options(names: Sequence[str], options: Iterable[str]) -> list[str]:
@@ -291,19 +291,19 @@ def _suggest_options(names: Sequence[str], options: Iterable[str]) -> list[str]:
 
 def _is_part_of(name: str, option: str) -> bool:
     """Return whether the name is the beginning or the last words of the option, as of ``--release-version``."""
-    words = name.removeprefix("--")
-    return len(words) >= _MIN_PART_LENGTH and (option.startswith(name) or option.endswith(f"-{words}"))
+    part = name.removeprefix("--")
+    return len(part) >= _MIN_PART_LENGTH and (option.startswith(name) or option.endswith(f"-{part}"))
 
 
-def without_words(words: Sequence[str]) -> str:
-    """Describe the unexpected arguments ``words`` by their option names.
+def describe_without_values(arguments: Sequence[str]) -> str:
+    """Describe the unexpected arguments by their option names.
 
     The other arguments may be parts of a secret, so they are only counted. The value of an option is not counted.
     """
     option_names = []
     other_count = 0
     expects_value = False
-    for argument in words:
+    for argument in arguments:
         name, equals, _ = argument.partition("=")
         if re.fullmatch(_OPTION_PATTERN, name):
             option_names.append(name)

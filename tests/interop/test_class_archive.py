@@ -32,7 +32,7 @@ INTACT_PREFIX_BYTES = 2**20
 
 def copy_release_and_write_archive(tools, cache):
     """Copy a release to another cache, write its archive, and return the copy's tools."""
-    shutil.copytree(tools.distribution.folder / "lib", cache / tools.distribution.folder.name / "lib")
+    shutil.copytree(tools.distribution.directory / "lib", cache / tools.distribution.directory.name / "lib")
     copied = KafkaTools(tools.version, cache=cache)
     ArchiveWriter(copied).write()
     assert copied.class_archive.find(), copied.class_archive.failure_file.read_text()
@@ -97,7 +97,7 @@ def test_a_node_loads_its_classes_from_the_archive(tools, tmp_path, monkeypatch)
 
     # Intercept the launch to add the logging option to the node's own command line.
     monkeypatch.setattr(RealNode, "_spawn", spawn)
-    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.folder.parent))
+    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.directory.parent))
     # A node does not inherit this variable, so it is no reason to start without the archive.
     monkeypatch.setenv("JAVA_TOOL_OPTIONS", "-Xshare:off")
     with RealController(NEWEST, folder=tmp_path / "controller"):
@@ -109,7 +109,7 @@ def test_a_start_without_an_archive_starts_the_writer(tools, monkeypatch):
     tools.class_archive.find().unlink()
     writers = []
     monkeypatch.setattr(archive_writer, "start_writing", writers.append)
-    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.folder.parent))
+    monkeypatch.setenv("KAFKAPROTO_CACHE", str(tools.distribution.directory.parent))
     with running(real_brokers=1) as mock:
         assert len(writers) == 1
         with JoiningNode(NEWEST, "broker", find_quorum(mock.bootstrap), node_id=2):
@@ -157,7 +157,7 @@ def test_tool_runs_if_the_archive_is_removed_after_its_command_was_built(tools, 
 def test_tool_runs_with_conflicting_java_tool_options(tools, tmp_path):
     env = {
         **java_environment(),
-        "KAFKAPROTO_CACHE": str(tools.distribution.folder.parent),
+        "KAFKAPROTO_CACHE": str(tools.distribution.directory.parent),
         "JAVA_TOOL_OPTIONS": f"-XX:ArchiveClassesAtExit={tmp_path / 'own.jsa'} -Xlog:disable",
     }
     command = [sys.executable, "-m", "mockcontroller.command.real_kafka", NEWEST, "kafka-storage", "random-uuid"]

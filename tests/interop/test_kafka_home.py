@@ -58,7 +58,7 @@ def clusters(tmp_path_factory):
 
 @pytest.fixture
 def home(kafka_tools):
-    return kafka_tools(NEWEST).distribution.folder
+    return kafka_tools(NEWEST).distribution.directory
 
 
 @pytest.fixture

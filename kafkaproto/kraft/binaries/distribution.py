@@ -46,10 +46,10 @@ def default_cache(env: Mapping[str, str] | None = None) -> Path:
 
 @dataclass(frozen=True, slots=True)
 class KafkaDistribution:
-    """The jars of one Kafka release and of its run-time dependencies, which are in the directory ``folder``."""
+    """The jars of one Kafka release and of its run-time dependencies, which are in ``directory``."""
 
     version: str
-    folder: Path
+    directory: Path
     jars: tuple[Path, ...]
 
     @property

@@ -1,8 +1,4 @@
-"""Formats each captured exchange, which is a request with its response, as a line of text or as a JSON object.
-
-Two parameters keep their released names: ``dialogue`` is the connection of an exchange, and ``teller`` is the formatter
-that summarizes its messages. A line is a list of segments, each of which has a style name and a text.
-"""
+"""Formats each captured exchange, which is a request with its response, as a line of text or as a JSON object."""
 
 from __future__ import annotations
 
@@ -32,7 +28,7 @@ _MIN_SUMMARIES_WIDTH = 25
 
 
 def capture_lines(
-    capture: Capture, teller: ExchangeFormatter, width: int | None = None, begin: float | None = None
+    capture: Capture, formatter: ExchangeFormatter, width: int | None = None, begin: float | None = None
 ) -> Iterator[Line]:
     """Yield a line for each connection, and then a line for each request.
 
@@ -47,7 +43,7 @@ def capture_lines(
     for connection, exchange in capture.exchanges:
         if begin is None:
             begin, _ = exchange.begin
-        yield exchange_line(exchange.number, begin, dialogue=connection, exchange=exchange, teller=teller, width=width)
+        yield exchange_line(exchange.number, begin, connection, exchange, formatter, width)
 
 
 def _describe_connection(connection: CapturedConnection) -> str:
@@ -63,9 +59,9 @@ def _describe_connection(connection: CapturedConnection) -> str:
 def exchange_line(
     number: int,
     begin: float,
-    dialogue: CapturedConnection,
+    connection: CapturedConnection,
     exchange: Exchange,
-    teller: ExchangeFormatter,
+    formatter: ExchangeFormatter,
     width: int | None = None,
 ) -> Line:
     """Return the line for one request and its response.
@@ -73,16 +69,16 @@ def exchange_line(
     The line has the request's number, the seconds since ``begin``, the connection's number, the API and version, and
     summaries of the request and the response. To fit ``width``, the request's summary is shortened first.
     """
-    api_label = _label_api(teller.api(exchange), exchange.api_key, exchange.version)
+    api_label = _label_api(formatter.api(exchange), exchange.api_key, exchange.version)
     if width is not None and width < _NARROW_WIDTH:
         prefix = f"{number:5} "
     else:
         time, _ = exchange.begin
-        prefix = _PREFIX_FORMAT % (number, time - begin, dialogue.number)
+        prefix = _PREFIX_FORMAT % (number, time - begin, connection.number)
         api_label = api_label.ljust(API_WIDTH)
 
-    request_text = teller.summarize_request(exchange)
-    response_text = f" → {teller.summarize_response(exchange)}"
+    request_text = formatter.summarize_request(exchange)
+    response_text = f" → {formatter.summarize_response(exchange)}"
     if width is not None:
         available = max(width - len(prefix) - len(api_label) - 1, _MIN_SUMMARIES_WIDTH)
         # The request keeps a third of the available width, however long the response is.
@@ -114,24 +110,24 @@ def _truncate(text: str, width: int) -> str:
 
 
 def exchange_object(
-    number: int, dialogue: CapturedConnection, exchange: Exchange, teller: ExchangeFormatter
+    number: int, connection: CapturedConnection, exchange: Exchange, formatter: ExchangeFormatter
 ) -> dict[str, JsonValue]:
     """Return the JSON object for one request and its response, with the complete messages."""
     time, _ = exchange.begin
-    client = None if dialogue.client is None else str(dialogue.client)
-    server = None if dialogue.server is None else str(dialogue.server)
+    client = None if connection.client is None else str(connection.client)
+    server = None if connection.server is None else str(connection.server)
     members: dict[str, JsonValue] = {
         "number": number,
         "time": time,
-        "connection": dialogue.number,
+        "connection": connection.number,
         "client": client,
         "server": server,
     }
-    if dialogue.proxy is not None:
-        members["proxy"] = str(dialogue.proxy)
-    if dialogue.tunnel:
-        members["tunnel"] = dialogue.tunnel
-    members |= teller.to_json(exchange)
+    if connection.proxy is not None:
+        members["proxy"] = str(connection.proxy)
+    if connection.tunnel:
+        members["tunnel"] = connection.tunnel
+    members |= formatter.to_json(exchange)
     return members
 
 

@@ -44,7 +44,7 @@ from kafkaproto.tools.inspect.command_input import (
 )
 from kafkaproto.tools.inspect.command_subject import (
     add_subject,
-    data_word,
+    join_data,
     names_message,
     read_response,
     read_subject,
@@ -98,7 +98,7 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
 
 
 def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    inline_data = data_word(arguments.words)
+    inline_data = join_data(arguments.positionals)
     if arguments.records:
         _check_records_option(arguments, schemas)
         return _show_explanation(arguments, explain_batches(schemas, read_bytes(arguments, inline_data)))
@@ -108,7 +108,7 @@ def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
         explain_frame = _select_frame_explainer(arguments, schemas)
         return _show_message(arguments, schemas, explain_frame(read_bytes(arguments, inline_data)))
 
-    if names_message(arguments.words, schemas):
+    if names_message(arguments.positionals, schemas):
         return _show_message(arguments, schemas, _explain_named_message(arguments, schemas))
 
     content = read_packets_or_blocks(arguments, inline_data)
@@ -143,7 +143,7 @@ def _show_blocks(arguments: argparse.Namespace, schemas: SchemaSet, blocks: Sequ
 
 def _check_records_option(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
     selects_frame = arguments.request_frame or arguments.response_frame or arguments.open is not None
-    if selects_frame or names_message(arguments.words, schemas):
+    if selects_frame or names_message(arguments.positionals, schemas):
         raise UsageError("--records cannot be used with NAME VERSION, --request-frame, --response-frame or --open")
 
 
@@ -322,8 +322,8 @@ def _show_exchange(
     arguments: argparse.Namespace, schemas: SchemaSet, formatter: ExchangeFormatter, exchange: Exchange
 ) -> int:
     """Print a request and its response in full, and return the exit code."""
-    if exchange.request is None and exchange.answer is not None:
-        return _show_unmatched_response(arguments, schemas, exchange.answer.data)
+    if exchange.request is None and exchange.response is not None:
+        return _show_unmatched_response(arguments, schemas, exchange.response.data)
 
     request, response = formatter.explain(exchange)
     explanations = [explanation for explanation in (request, response) if explanation is not None]
@@ -365,7 +365,7 @@ def _print_candidates_as_text(
     """Print the command that explains each candidate, and a summary of the response that it would show."""
     summarizer = Summarizer(schemas)
     for candidate in candidates:
-        response = candidate.answer
+        response = candidate.response
         *other_versions, version = candidate.versions
         has_secrets = hide_in_form(response, schemas.to_json(response, version)) > 0
         command = _suggest_command(arguments, api_name(schemas, candidate.api_key), version, has_secrets=has_secrets)
@@ -381,8 +381,8 @@ def _suggest_command(arguments: argparse.Namespace, api: str, version: int, *, h
 
     Inline data is replaced by ``DATA`` if it is long or holds a secret.
     """
-    argv: list[str] = arguments.given
-    inline_data = set(arguments.words) - {STDIN}
+    argv: list[str] = arguments.argv
+    inline_data = set(arguments.positionals) - {STDIN}
     is_long = sum(map(len, inline_data)) > _MAX_REPEATED_DATA_LENGTH
     if inline_data and (has_secrets or is_long):
         argv = [argument for argument in argv if argument not in inline_data]

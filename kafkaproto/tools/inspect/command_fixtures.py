@@ -35,7 +35,7 @@ def add_fixtures(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``fixtures``."""
     parser.epilog = _EXAMPLES
     parser.add_argument(
-        "words", nargs="*", metavar="API", help="an API's name or key, or one message's name; default: all"
+        "positionals", nargs="*", metavar="API", help="an API's name or key, or one message's name; default: all"
     )
     parser.add_argument("--out", required=True, metavar="DIR", help="the directory to write; created if it is missing")
     parser.set_defaults(command=_export)
@@ -45,7 +45,7 @@ def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     from kafkaproto.fixtures.files import build_files
 
     directory = _parse_directory(arguments.out)
-    selected = _select_messages(arguments.words, schemas)
+    selected = _select_messages(arguments.positionals, schemas)
     for schema in selected:
         _check_version_count(schema)
 

@@ -19,7 +19,7 @@ from kafkaproto.removed_versions import LABEL, is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, read_bytes, read_json
-from kafkaproto.tools.inspect.command_subject import add_subject, data_word, read_response, read_subject, select_schemas
+from kafkaproto.tools.inspect.command_subject import add_subject, join_data, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.inspect.stored_input import retry_with_prefix
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags, describe_unknown_tags
@@ -55,7 +55,9 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``encode``."""
     parser.epilog = _ENCODE_EXAMPLES
     parser.usage = f"{parser.prog} [options] NAME VERSION [JSON | -]"
-    parser.add_argument("words", nargs="*", metavar="NAME VERSION [JSON]", help="message, version, and its JSON form")
+    parser.add_argument(
+        "positionals", nargs="*", metavar="NAME VERSION [JSON]", help="message, version, and its JSON form"
+    )
     parser.add_argument("--file", type=Path, metavar="FILE", help="read the JSON from this file")
     parser.add_argument("--frame", action="store_true", help="the whole frame of a request or a response")
     parser.add_argument("--correlation-id", type=int, default=0, metavar="N", help="of the frame (%(default)s)")
@@ -118,7 +120,7 @@ def _print_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> None:
 
 def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> _DecodedFrame:
     """Decode the input as the kind of frame that the options select."""
-    inline_data = data_word(arguments.words)
+    inline_data = join_data(arguments.positionals)
     if arguments.request_frame:
         data = read_bytes(arguments, inline_data)
         check_length(data)

@@ -1,6 +1,6 @@
 """The arguments of ``explain``, ``decode`` and ``encode`` that select the message and version.
 
-``words`` are the positional arguments, ``NAME VERSION [DATA]``. With a frame option, they are only the data.
+The positional arguments are ``NAME VERSION [DATA]``. With a frame option, they are only the data.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
     parser.usage = f"\n{_USAGE_INDENT}".join(usage_lines)
 
     parser.add_argument(
-        "words", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
+        "positionals", nargs="*", metavar="NAME VERSION [DATA]", help="message, version, and its bytes; - is stdin"
     )
     group = parser.add_mutually_exclusive_group()
     group.add_argument("--request-frame", action="store_true", help="a request frame, which identifies its API")
@@ -55,22 +55,22 @@ def add_subject(parser: argparse.ArgumentParser, *more_forms: str) -> None:
 
 def read_subject(arguments: argparse.Namespace) -> MessageSelection:
     """Parse the positional arguments that select a message. Raises ``UsageError``."""
-    positionals: list[str] = arguments.words
+    positionals: list[str] = arguments.positionals
     if len(positionals) < 2:
         detail = "; only one argument is given" if positionals else ""
         raise UsageError(f"NAME and VERSION are missing{detail}")
 
     name, version_text, *data_arguments = positionals
     _check_name(name, metavar="NAME")
-    return MessageSelection(name, version=_parse_version(version_text), inline_data=data_word(data_arguments))
+    return MessageSelection(name, version=_parse_version(version_text), inline_data=join_data(data_arguments))
 
 
-def names_message(words: Sequence[str], schemas: SchemaSet) -> bool:
-    """Return whether the positional arguments ``words`` start with a message name rather than data."""
-    if not words or not _may_be_name(words[0]):
+def names_message(positionals: Sequence[str], schemas: SchemaSet) -> bool:
+    """Return whether the positional arguments start with a message name rather than data."""
+    if not positionals or not _may_be_name(positionals[0]):
         return False
-    is_followed_by_version = len(words) > 1 and words[1].isdecimal()
-    return words[0] in schemas.definitions or is_followed_by_version
+    is_followed_by_version = len(positionals) > 1 and positionals[1].isdecimal()
+    return positionals[0] in schemas.definitions or is_followed_by_version
 
 
 def _may_be_name(argument: str) -> bool:
@@ -85,9 +85,9 @@ def _check_name(argument: str, *, metavar: str) -> None:
         raise UsageError(f"{metavar}: an argument of {len(argument)} characters names no message")
 
 
-def data_word(words: Sequence[str]) -> str | None:
+def join_data(positionals: Sequence[str]) -> str | None:
     """Join the data arguments, which a shell splits between groups of bytes. Returns ``None`` if there are none."""
-    return " ".join(words) if words else None
+    return " ".join(positionals) if positionals else None
 
 
 def read_response(arguments: argparse.Namespace, schemas: SchemaSet) -> tuple[int, int]:

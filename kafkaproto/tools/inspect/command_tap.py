@@ -153,9 +153,9 @@ class _TrafficPrinter:
             line = exchange_line(
                 number,
                 begin=self._start_time,
-                dialogue=connection,
+                connection=connection,
                 exchange=exchange,
-                teller=self._formatter,
+                formatter=self._formatter,
                 width=terminal_width(),
             )
             print_lines([line], in_pages=False)

@@ -156,10 +156,10 @@ def _dump_file(path: Path, context: _Context) -> bool:
 
 def _dump_entries(path: Path, context: _Context) -> None:
     path.stat()  # raises for a missing file, before its heading is printed
-    context.output.file(path)
+    context.output.print_file(path)
     read_entries = ENTRY_READERS[path.suffix]
     for entry in read_entries(path, context.omissions):
-        context.output.index_entry(entry)
+        context.output.print_index_entry(entry)
 
 
 class _BatchFileDumper:
@@ -182,7 +182,7 @@ class _BatchFileDumper:
         path = self._path
         max_bytes = self._options.max_bytes
         with BatchFile(path, verify=False, limit=self._options.max_decompressed_bytes, legacy=True) as file:
-            self._output.file(path)
+            self._output.print_file(path)
             file_size = file.size
             is_partial = max_bytes is not None and max_bytes < file_size
             if is_partial:
@@ -190,7 +190,7 @@ class _BatchFileDumper:
                 file.size = max_bytes
             self._dump_batches(file, is_partial=is_partial)
             invalid_bytes = 0 if is_partial else file.size - file.position
-            self._output.end(path, file.position, invalid_bytes, self._errors)
+            self._output.print_end(path, file.position, invalid_bytes, self._errors)
         sys.stdout.flush()
 
         if is_partial:
@@ -217,7 +217,7 @@ class _BatchFileDumper:
             if batch is None:
                 return
 
-            self._output.batch(position, batch)
+            self._output.print_batch(position, batch)
             if not batch.is_valid:
                 self._report_damage(position, _describe_checksum(batch))
             if batch.attributes & COMPRESSION_MASK:
@@ -227,7 +227,7 @@ class _BatchFileDumper:
 
             # The fast path renders a whole batch of ordinary metadata records, and returns nothing for any other batch.
             if payloads := self._renderer.render_plain_payloads(batch):
-                self._output.plain_records(payloads)
+                self._output.print_plain_records(payloads)
             elif self._shows_contents or self._options.deep_iteration:
                 self._dump_records(position, batch)
 
@@ -244,7 +244,7 @@ class _BatchFileDumper:
     def _dump_format_2_records(self, position: int, batch: RecordBatch) -> None:
         for index, record in enumerate(batch):
             rendered = self._renderer.render(batch, index, record, contents=self._shows_contents)
-            self._output.record(batch, rendered)
+            self._output.print_record(batch, rendered)
             if rendered.error:
                 self._report_record_damage(position, record.offset, rendered.error)
 
@@ -254,7 +254,7 @@ class _BatchFileDumper:
             record = message.record()
             rendered = self._renderer.render(batch, number=0, record=record, contents=self._shows_contents)
             rendered.message = message
-            self._output.record(batch, rendered)
+            self._output.print_record(batch, rendered)
 
             # The checksum of the outermost message was already reported with the batch.
             is_inner_message = message is not batch

@@ -33,25 +33,25 @@ _encode_json = json.JSONEncoder(separators=(",", ":"), check_circular=False).enc
 class Output(Protocol):
     """Prints the parts of a dump. The methods are called in the order of the file's content."""
 
-    def file(self, path: Path) -> None:
+    def print_file(self, path: Path) -> None:
         """Print the heading of a file."""
 
-    def batch(self, position: int, batch: RecordBatch) -> None:
+    def print_batch(self, position: int, batch: RecordBatch) -> None:
         """Print the header of the batch that starts at byte ``position`` of the file."""
 
-    def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
+    def print_record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
         """Print one rendered record of the batch."""
 
-    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+    def print_plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
         """Print metadata records with their JSON payloads, as ``Renderer.render_plain_payloads`` returns them.
 
         These records have no key, headers or sequence, and their payloads need no escaping.
         """
 
-    def index_entry(self, entry: Entry) -> None:
+    def print_index_entry(self, entry: Entry) -> None:
         """Print one entry of an index or of a producer snapshot."""
 
-    def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
+    def print_end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
         """Print the end of a file of batches. ``faults`` are the errors that were found in it."""
 
 
@@ -90,7 +90,7 @@ class TextOutput:
         # The text may hold any character, which must neither break the line nor control the terminal.
         sys.stdout.write(f"{visible(text)}\n")
 
-    def file(self, path: Path) -> None:
+    def print_file(self, path: Path) -> None:
         self._print(f"Dumping {path}")
         base_offset = segment_base_offset(path)
         snapshot = snapshot_id(path)
@@ -101,7 +101,7 @@ class TextOutput:
         elif path.name == BOOTSTRAP_SNAPSHOT:
             self._print("KRaft bootstrap snapshot")
 
-    def batch(self, position: int, batch: RecordBatch) -> None:
+    def print_batch(self, position: int, batch: RecordBatch) -> None:
         if batch.magic == MAGIC:
             prefix = (
                 f"baseOffset: {batch.base_offset} lastOffset: {batch.last_offset} count: {batch.count} "
@@ -119,7 +119,7 @@ class TextOutput:
             f"isvalid: {_format_bool(batch.is_valid)}\n"
         )
 
-    def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
+    def print_record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
         record = shown.record
         metadata = ""
         if self._with_metadata:
@@ -150,7 +150,7 @@ class TextOutput:
         else:
             sys.stdout.write("\n")
 
-    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+    def print_plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
         if self._with_metadata:
             lines = [
                 f"| offset: {record.offset} CreateTime: {record.timestamp} keySize: -1 "
@@ -161,14 +161,14 @@ class TextOutput:
             lines = [f"| payload: {payload}\n" for _, payload in payloads]
         sys.stdout.write("".join(lines))
 
-    def index_entry(self, entry: Entry) -> None:
+    def print_index_entry(self, entry: Entry) -> None:
         fields = []
         for name, value in entry.items():
             text = _format_optional(value) if name == OPEN_TRANSACTION else value
             fields.append(f"{name}: {text}")
         self._print(" ".join(fields))
 
-    def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
+    def print_end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
         if invalid_bytes:
             self._print(f"Found {invalid_bytes} invalid bytes at the end of {path.name}")
 
@@ -182,7 +182,7 @@ class JsonOutput:
     def _print(self, kind: str, value: object) -> None:
         sys.stdout.write(f"{_encode_json({kind: value})}\n")
 
-    def file(self, path: Path) -> None:
+    def print_file(self, path: Path) -> None:
         fields: dict[str, object] = {"path": str(path)}
         snapshot = snapshot_id(path)
         if snapshot is not None:
@@ -193,7 +193,7 @@ class JsonOutput:
             fields["baseOffset"] = base_offset
         self._print("file", fields)
 
-    def batch(self, position: int, batch: RecordBatch) -> None:
+    def print_batch(self, position: int, batch: RecordBatch) -> None:
         fields = {
             "baseOffset": batch.base_offset,
             "lastOffset": batch.last_offset,
@@ -219,7 +219,7 @@ class JsonOutput:
             fields |= {"baseOffset": None, "count": None}
         self._print("batch", fields)
 
-    def record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
+    def print_record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
         record = shown.record
         fields: dict[str, object] = {
             "offset": record.offset,
@@ -238,7 +238,7 @@ class JsonOutput:
             fields["error"] = shown.error
         self._print("record", fields)
 
-    def plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+    def print_plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
         # The payloads are JSON text already, so the lines are assembled without the encoder.
         sys.stdout.writelines(
             f'{{"record":{{"offset":{record.offset},"timestamp":{record.timestamp},"keySize":-1,'
@@ -246,9 +246,9 @@ class JsonOutput:
             for record, payload in payloads
         )
 
-    def index_entry(self, entry: Entry) -> None:
+    def print_index_entry(self, entry: Entry) -> None:
         self._print("entry", dict(entry))
 
-    def end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
+    def print_end(self, path: Path, valid_bytes: int, invalid_bytes: int, faults: Sequence[str]) -> None:
         fields = {"path": str(path), "validBytes": valid_bytes, "invalidBytes": invalid_bytes, "faults": list(faults)}
         self._print("end", fields)

@@ -103,7 +103,7 @@ def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
     arguments: argparse.Namespace
     arguments, leftovers = parser.parse_known_args(argv)
     # ``explain`` repeats the command line in its suggestions.
-    arguments.given = argv
+    arguments.argv = argv
 
     unknown_options = [argument for argument in leftovers if argument.startswith("-") and argument != STDIN]
     if unknown_options:
@@ -111,18 +111,18 @@ def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
 
     # argparse collects only adjacent positional arguments, so those after a later option are left over.
     if leftovers:
-        if "words" not in arguments:
+        if "positionals" not in arguments:
             parser.find_command_parser(arguments).reject_unrecognized(leftovers)
-        arguments.words += leftovers
+        arguments.positionals += leftovers
     return arguments
 
 
 @bulk_output()
 def _run_command(arguments: argparse.Namespace) -> int:
-    sources = [*arguments.first_schemas, *arguments.schemas]
-    overlays = [*arguments.first_overlays, *arguments.overlays]
+    sources = [*arguments.global_schemas, *arguments.schemas]
+    overlays = [*arguments.global_overlays, *arguments.overlays]
     if arguments.name == "dump-log":
-        return _run_dump_log(arguments.words, sources, overlays)
+        return _run_dump_log(arguments.positionals, sources, overlays)
     command: Callable[[argparse.Namespace, SchemaSet], int] = arguments.command
     return command(arguments, load_set(sources, overlays))
 
@@ -139,7 +139,7 @@ def _run_dump_log(argv: Sequence[str], sources: Sequence[str], overlays: Sequenc
 def build_parser() -> _Parser:
     """Build the argument parser."""
     parser = _Parser(prog=TOOL, description=_DESCRIPTION, epilog=_EXAMPLES)
-    _add_source_options(parser, dest_prefix="first_")
+    _add_source_options(parser, dest_prefix="global_")
     subparsers = parser.add_subparsers(metavar="COMMAND", dest="name", required=True, parser_class=_Parser)
 
     commands: dict[str, tuple[Callable[[argparse.ArgumentParser], None], str]] = {
@@ -168,7 +168,7 @@ def build_parser() -> _Parser:
     dump_log_parser = subparsers.add_parser(
         "dump-log", help="show what is in log segments and snapshots", add_help=False, prefix_chars="\0"
     )
-    dump_log_parser.add_argument("words", nargs=argparse.REMAINDER)
+    dump_log_parser.add_argument("positionals", nargs=argparse.REMAINDER)
 
     parser.set_defaults(schemas=[], overlays=[])
     return parser

@@ -47,7 +47,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    is_offline_command = arguments.lookup is not None
+    is_offline_command = arguments.offline_command is not None
     if is_offline_command:
         return run_tool(TOOL, lambda: _run_offline(arguments))
 
@@ -65,7 +65,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             admin_class = MinIsrAdmin
 
         # Invalid levels are reported before anything is read or sent.
-        select_levels: Callable[[argparse.Namespace], dict[str, int]] | None = arguments.check
+        select_levels: Callable[[argparse.Namespace], dict[str, int]] | None = arguments.select_levels
         if select_levels is not None:
             arguments.levels = select_levels(arguments)
         config = load_config(arguments, TOOL)
@@ -88,7 +88,7 @@ def build_parser() -> ToolParser:
         subparser: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
         # An offline subcommand sets ``lookup``, and any other sets ``command``. An update also sets ``check``, which
         # validates its options and returns the requested levels.
-        subparser.set_defaults(command=None, lookup=None, check=None)
+        subparser.set_defaults(command=None, offline_command=None, select_levels=None)
         return subparser
 
     describe = add_command("describe", "Shows supported and finalized levels.")
@@ -98,28 +98,28 @@ def build_parser() -> ToolParser:
     upgrade = add_command("upgrade", "Raises finalized levels.", epilog=_UPGRADE_HELP)
     _add_release_options(upgrade)
     _add_update_options(upgrade, feature_metavar="FEATURE=LEVEL")
-    upgrade.set_defaults(command=_update, verb="upgrade", check=_select_upgrade_levels)
+    upgrade.set_defaults(command=_update, verb="upgrade", select_levels=_select_upgrade_levels)
 
     downgrade = add_command("downgrade", "Lowers finalized levels.")
     _add_release_options(downgrade)
     _add_update_options(downgrade, feature_metavar="FEATURE=LEVEL")
     _add_unsafe_option(downgrade)
-    downgrade.set_defaults(command=_update, verb="downgrade", check=_select_downgrade_levels)
+    downgrade.set_defaults(command=_update, verb="downgrade", select_levels=_select_downgrade_levels)
 
     disable = add_command("disable", "Lowers finalized levels to 0.")
     _add_update_options(disable, feature_metavar="FEATURE")
     _add_unsafe_option(disable)
-    disable.set_defaults(command=_update, verb="disable", check=_select_disable_levels)
+    disable.set_defaults(command=_update, verb="disable", select_levels=_select_disable_levels)
 
     mapping = add_command("version-mapping", "Shows the default feature levels of a release.")
     mapping.add_argument("--release-version", metavar="VERSION", help="as 4.0 or 3.9-IV0; default: the latest")
-    mapping.set_defaults(lookup=_print_version_mapping)
+    mapping.set_defaults(offline_command=_print_version_mapping)
 
     dependencies = add_command("feature-dependencies", "Shows the dependencies of feature levels.")
     dependencies.add_argument(
         "--feature", metavar="FEATURE=LEVEL", action="append", required=True, help="may be repeated"
     )
-    dependencies.set_defaults(lookup=_print_dependencies)
+    dependencies.set_defaults(offline_command=_print_dependencies)
     return parser
 
 
@@ -140,7 +140,7 @@ def _add_unsafe_option(parser: ToolParser) -> None:
 
 
 async def _run_offline(arguments: argparse.Namespace) -> int:
-    arguments.lookup(arguments)
+    arguments.offline_command(arguments)
     return SUCCESS
 
 

@@ -40,7 +40,7 @@ def main(argv: Sequence[str] | None = None) -> int:
     arguments = parser.parse_args(argv)
     apply_fallback(parser, arguments)
     command: Callable[[ControllerStatusAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
-    check_arguments: Callable[[argparse.Namespace], None] = arguments.check
+    check_arguments: Callable[[argparse.Namespace], None] = arguments.check_arguments
 
     async def run() -> int:
         from kafkaproto.client.controller_status import ControllerStatusAdmin
@@ -86,13 +86,13 @@ def build_parser() -> ToolParser:
     describe.add_argument("--status", action="store_true", help="leader, epoch, voters and observers in short")
     describe.add_argument("--replication", action="store_true", help="offset and lag of each replica")
     describe.add_argument("--human-readable", action="store_true", help="with --replication: times as ages")
-    describe.set_defaults(command=_describe, check=_check_describe_arguments)
+    describe.set_defaults(command=_describe, check_arguments=_check_describe_arguments)
 
     add = commands.add_parser(
         "add-controller", help="make an observer a voter", description="Makes a running observer a voter."
     )
     add.add_argument("--dry-run", action="store_true", help="show the change without making it")
-    add.set_defaults(command=_add_controller, check=_check_add_arguments)
+    add.set_defaults(command=_add_controller, check_arguments=_check_add_arguments)
 
     remove = commands.add_parser(
         "remove-controller", help="make a voter an observer", description="Removes a voter.", epilog=_REMOVE_HELP
@@ -107,7 +107,7 @@ def build_parser() -> ToolParser:
     )
     remove.add_argument("--dry-run", action="store_true", help="show the change without making it")
     remove.add_argument("--unregister", action="store_true", help="delete the controller's registration afterwards")
-    remove.set_defaults(command=_remove_controller, check=_parse_remove_arguments)
+    remove.set_defaults(command=_remove_controller, check_arguments=_parse_remove_arguments)
     return parser
 
 

@@ -200,13 +200,13 @@ def _format_node(arguments: argparse.Namespace, properties: NodeProperties) -> N
 
     for reason in planned.skipped:
         print(f"Skipping an unreadable log directory: {one_line(properties.hide_absorbed_values(reason))}")
-    if not planned.folders:
+    if not planned.directories:
         print("All of the log directories are already formatted.")
         return
 
     print(planned.format_bootstrap_records())
     action = "Would format" if arguments.dry_run else "Formatting"
-    for directory in planned.folders:
+    for directory in planned.directories:
         path = one_line(properties.hide_absorbed_values(str(directory)))
         print(f"{action} {planned.kind(directory)} {path} with metadata.version {version.version}.")
     if not arguments.dry_run:

@@ -86,7 +86,7 @@ class NodeProperties:
         return hide_absorbed_values(line, ResolvedProperties(self.texts).raw)
 
     @property
-    def folders(self) -> tuple[Path, ...]:
+    def directories(self) -> tuple[Path, ...]:
         """The log directories and the metadata directory, without duplicates."""
         return tuple(dict.fromkeys((*self.log_dirs, self.metadata_dir)))
 

@@ -59,7 +59,7 @@ class Format:
 
     * ``version`` is the initial metadata.version, and ``levels`` has the bootstrap level of each feature.
     * ``voters`` is empty if the voters are configured statically, or if other controllers name them.
-    * ``folders`` has the directories that are not formatted yet.
+    * ``directories`` has the directories that are not formatted yet.
     * ``skipped`` has the errors of unreadable data directories.
     """
 
@@ -70,7 +70,7 @@ class Format:
     kraft_version: int
     voters: Sequence[Voter]
     metadata_directory_id: uuid.UUID
-    folders: Sequence[Path]
+    directories: Sequence[Path]
     credentials: Sequence[UserScramCredentialRecord] = ()
     skipped: Sequence[str] = ()
 
@@ -79,9 +79,9 @@ class Format:
         """Whether this node is one of the initial voters."""
         return any(voter.voter_id == self.properties.node_id for voter in self.voters)
 
-    def kind(self, folder: Path) -> str:
+    def kind(self, directory: Path) -> str:
         """Return the term that Kafka's tool uses for the role of this directory."""
-        if folder != self.properties.metadata_dir:
+        if directory != self.properties.metadata_dir:
             return "data directory"
         if not self.voters:
             return "metadata directory"
@@ -123,7 +123,7 @@ def plan(arguments: argparse.Namespace, properties: NodeProperties, source: rand
         kraft_version=kraft_version,
         voters=voters,
         metadata_directory_id=directory_id,
-        folders=tuple(directories),
+        directories=tuple(directories),
         credentials=credentials,
         skipped=skipped,
     )
@@ -132,7 +132,7 @@ def plan(arguments: argparse.Namespace, properties: NodeProperties, source: rand
 def write(planned: Format, source: random.Random) -> None:
     """Format the planned directories, with directory ids from ``source``. Raises ``ToolError`` for I/O errors."""
     properties = planned.properties
-    for directory in planned.folders:
+    for directory in planned.directories:
         is_metadata = directory == properties.metadata_dir
         directory_id = planned.metadata_directory_id if is_metadata else random_uuid(source)
         try:
@@ -320,7 +320,7 @@ def _select_directories(arguments: argparse.Namespace, properties: NodePropertie
     unformatted = []
     formatted = []
     skipped = []
-    for directory in properties.folders:
+    for directory in properties.directories:
         try:
             meta_properties = _read_meta_properties_if_present(directory)
         except ToolError as error:

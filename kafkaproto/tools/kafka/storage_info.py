@@ -18,7 +18,7 @@ def info(properties: NodeProperties) -> tuple[list[str], bool]:
     existing_directories: list[str] = []
     problems: list[str] = []
     first_meta: MetaProperties | None = None
-    for directory in sorted(properties.folders):
+    for directory in sorted(properties.directories):
         if not directory.is_dir():
             reason = "is not a directory" if directory.exists() else "does not exist"
             problems.append(f"{directory} {reason}")

@@ -61,8 +61,8 @@ class Service(Protocol):
 class Process:
     """Configures logging, and runs a service until a signal arrives."""
 
-    def __init__(self, parser: argparse.ArgumentParser, said: dict[str, Any]) -> None:
-        """Take the options that concern the whole process out of ``said``, the parsed command line.
+    def __init__(self, parser: argparse.ArgumentParser, options: dict[str, Any]) -> None:
+        """Take the options that concern the whole process out of ``options``, the parsed command line.
 
         An invalid option is reported through ``parser``, which exits with code 2.
         """
@@ -73,7 +73,7 @@ class Process:
         self._options: dict[str, Any] = {}
         for option in OPTIONS.values():
             if option.scope is Scope.PROCESS:
-                self._options[option.name] = said.pop(option.name, option.default)
+                self._options[option.name] = options.pop(option.name, option.default)
 
         log_level = getattr(logging, self._options["log_level"].upper())
         formatters.configure(self._options["log_format"], level=log_level)

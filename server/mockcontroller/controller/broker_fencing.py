@@ -17,10 +17,10 @@ logger = logging.getLogger("mockcontroller.controller")
 class BrokerFencing:
     """Fences the brokers whose sessions expire, while its ``watch`` timer runs."""
 
-    def __init__(self, state: NodeState, task: EventQueue) -> None:
+    def __init__(self, state: NodeState, queue: EventQueue) -> None:
         self._state = state
         self.watch = Timer(
-            task, self._get_seconds_left, act=lambda: self._fence_expired, is_steady=lambda: state.is_active
+            queue, self._get_seconds_left, act=lambda: self._fence_expired, is_steady=lambda: state.is_active
         )
 
     def _get_seconds_left(self) -> float:

@@ -31,13 +31,13 @@ class CombinedNodes:
     Every node has an instance, but only the instance of the active controller writes records.
     """
 
-    def __init__(self, state: NodeState, task: EventQueue) -> None:
+    def __init__(self, state: NodeState, queue: EventQueue) -> None:
         self._state = state
         self._is_broker = False
         self.hang_up: Callable[[], None] = lambda: None
         """Closes client connections when the node stops being a broker, so that clients find another one."""
-        task.on_commit(self._track_broker_role)
-        self._watcher = CommitWatcher(task, is_needed=self._has_records_to_write, work=self._reconcile)
+        queue.on_commit(self._track_broker_role)
+        self._watcher = CommitWatcher(queue, is_needed=self._has_records_to_write, work=self._reconcile)
 
     async def settle(self) -> None:
         """Return once the registrations are reconciled, or at once without a local leader."""

@@ -41,10 +41,10 @@ class CommitPipeline:
     A commit notifies the other nodes first, then the ``EventQueue.on_commit`` callbacks, then waiting requests.
     """
 
-    def __init__(self, state: NodeState, task: EventQueue) -> None:
+    def __init__(self, state: NodeState, queue: EventQueue) -> None:
         self.log = state.raft.log
         self._state = state
-        self._queue = task
+        self._queue = queue
         self._committer: Committer | None = None
         self._waiters: deque[_Waiter] = deque()
         # Incremented when leadership is lost. Commit results of an earlier term are ignored.

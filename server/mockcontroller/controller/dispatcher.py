@@ -64,9 +64,9 @@ class _WrappingPromise(Promise[Reply]):
 class RequestDispatcher:
     """Routes each request to its handler, and turns the handler's result into a response."""
 
-    def __init__(self, state: NodeState, task: EventQueue, pipeline: CommitPipeline) -> None:
+    def __init__(self, state: NodeState, queue: EventQueue, pipeline: CommitPipeline) -> None:
         self._state = state
-        self._queue = task
+        self._queue = queue
         self._pipeline = pipeline
 
     def answer_to(self, context: RequestContext, promise: Promise[Reply]) -> None:

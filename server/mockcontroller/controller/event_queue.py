@@ -193,18 +193,18 @@ class Timer:
 
     def __init__(
         self,
-        task: EventQueue,
+        queue: EventQueue,
         seconds_left: Callable[[], float],
         act: Callable[[], Work | None],
         is_steady: Callable[[], bool] = lambda: False,
     ) -> None:
-        self._queue = task
+        self._queue = queue
         self._get_seconds_left = seconds_left
         self._act = act
         self._is_steady = is_steady
         self._deadline = float("inf")
         self._deadline_changed = trio.Event()
-        task.on_commit(self.reschedule)
+        queue.on_commit(self.reschedule)
 
     async def run(self) -> None:
         """Run until cancelled."""

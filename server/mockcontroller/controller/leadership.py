@@ -68,20 +68,20 @@ class Leadership:
     def __init__(
         self,
         state: NodeState,
-        task: EventQueue,
+        queue: EventQueue,
         pipeline: CommitPipeline,
         answer: Callable[[RequestContext], Reply | Awaitable[Reply]],
     ) -> None:
         self.answer = answer
         self._state = state
-        self._queue = task
+        self._queue = queue
         self._pipeline = pipeline
         self._election_waiters: list[Promise[None]] = []
         self._failed_elections = 0
         self._resigning = False
         self._election: QuorumElection | None = None
         self._quorum_check: QuorumCheck | None = None
-        task.on_commit(self._resign_if_removed)
+        queue.on_commit(self._resign_if_removed)
 
     # -- The ``raft.Member`` protocol
 
@@ -101,7 +101,7 @@ class Leadership:
     def api_versions(self) -> Mapping[int, tuple[int, int]]:
         return self._state.gates["controller"]
 
-    def lost_broker(self) -> None:
+    def reschedule_broker_fencing(self) -> None:
         # Timers are re-evaluated by the commit callbacks.
         self._queue.put(self._queue.notify_commit)
 
@@ -116,7 +116,7 @@ class Leadership:
             # Callers waiting for this node to lead must check the leader themselves.
             self._notify_election_waiters()
 
-    def miss_leader(self) -> None:
+    def schedule_election(self) -> None:
         raft = self._state.raft
         former_leader_id = self._state.leader_id
         epoch = raft.epoch
@@ -135,7 +135,7 @@ class Leadership:
 
         self._queue.put_later(self._state.config.fetch_timeout_s, on_fetch_timeout)
 
-    def heard_of(self, voter_id: int) -> None:
+    def handle_voter_contact(self, voter_id: int) -> None:
         self._ensure_quorum_check().record_contact(voter_id)
         self._queue.put(self._pipeline.commit_acknowledged)
 
@@ -151,7 +151,7 @@ class Leadership:
         elif not node.may_lead:
             if node.raft.leader_id == NO_LEADER and node.raft.has_majority(node.voter_ids):
                 # One of the voters that were never started can lead.
-                self.miss_leader()
+                self.schedule_election()
             self._notify_election_waiters()
         else:
             self._begin_epoch(node.raft.epoch + 1)
@@ -250,7 +250,7 @@ class Leadership:
             from mockcontroller.controller.quorum_election import QuorumElection
 
             self._election = QuorumElection(
-                self._state, self._queue, lead=self._on_elected, told=self._notify_election_waiters
+                self._state, self._queue, lead=self._on_elected, on_round_end=self._notify_election_waiters
             )
         return self._election
 

@@ -24,7 +24,7 @@ class PeriodicElection:
     def __init__(
         self,
         state: NodeState,
-        task: EventQueue,
+        queue: EventQueue,
         interval_s: float,
         elect: Callable[[NodeState], PartitionEvent],
     ) -> None:
@@ -34,7 +34,7 @@ class PeriodicElection:
         self._scheduled_epoch: int | None = None
         self._deadline = 0.0
         self.watch = Timer(
-            task, self._get_seconds_left, act=lambda: self._hold_election, is_steady=lambda: state.is_active
+            queue, self._get_seconds_left, act=lambda: self._hold_election, is_steady=lambda: state.is_active
         )
 
     def _get_seconds_left(self) -> float:
@@ -62,15 +62,15 @@ class PeriodicElection:
             await apply_in_batches(node, lambda: self._elect(node))
 
 
-def create_periodic_elections(state: NodeState, task: EventQueue) -> list[PeriodicElection]:
+def create_periodic_elections(state: NodeState, queue: EventQueue) -> list[PeriodicElection]:
     """Create the periodic elections that the node's options enable."""
     options = state.config.values
     unclean_interval_s = options["unclean_leader_election_interval_ms"] / 1000
-    elections = [PeriodicElection(state, task, unclean_interval_s, elect=_build_unclean_election)]
+    elections = [PeriodicElection(state, queue, unclean_interval_s, elect=_build_unclean_election)]
 
     if options["auto_leader_rebalance_enable"]:
         preferred_interval_s = options["leader_imbalance_check_interval_seconds"]
-        elections.append(PeriodicElection(state, task, preferred_interval_s, elect=_build_preferred_election))
+        elections.append(PeriodicElection(state, queue, preferred_interval_s, elect=_build_preferred_election))
     return elections
 
 

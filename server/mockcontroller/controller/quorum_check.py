@@ -26,14 +26,14 @@ class QuorumCheck:
     ``resign`` is called in the controller's task.
     """
 
-    def __init__(self, state: NodeState, task: EventQueue, *, resign: Callable[[], None]) -> None:
+    def __init__(self, state: NodeState, queue: EventQueue, *, resign: Callable[[], None]) -> None:
         self._state = state
         self._timeout_s = PATIENCE * state.config.fetch_timeout_s
         self._resign = resign
         self._start_time = trio.current_time()
         self._contact_times: dict[int, float] = {}
-        self._timer = Timer(task, self._get_seconds_left, self._resign_if_expired)
-        task.start_soon(self._timer.run)
+        self._timer = Timer(queue, self._get_seconds_left, self._resign_if_expired)
+        queue.start_soon(self._timer.run)
 
     def begin(self) -> None:
         """Restart the check for a new leadership, so that each voter has the full timeout for its first request."""

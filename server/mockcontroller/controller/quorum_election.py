@@ -36,17 +36,17 @@ logger = logging.getLogger("mockcontroller.controller")
 class QuorumElection:
     """Polls the remote voters for their leader, and requests their votes while they have none.
 
-    Both callbacks run in the controller's task: ``lead`` with the epoch that the node won, and ``told`` after each
-    polling round that the node did not win.
+    Both callbacks run in the controller's task: ``lead`` with the epoch that the node won, and ``on_round_end`` after
+    each polling round that the node did not win.
     """
 
     def __init__(
-        self, state: NodeState, task: EventQueue, *, lead: Callable[[int], None], told: Callable[[], None]
+        self, state: NodeState, queue: EventQueue, *, lead: Callable[[int], None], on_round_end: Callable[[], None]
     ) -> None:
         self._state = state
-        self._queue = task
+        self._queue = queue
         self._lead = lead
-        self._on_round_end = told
+        self._on_round_end = on_round_end
         self._remote_voters = RemoteVoters(state)
         self._running = False
 

@@ -33,14 +33,14 @@ class SelfRegistration:
     The work runs outside the controller's task, because the node may have to wait until another node leads.
     """
 
-    def __init__(self, state: NodeState, task: EventQueue, leadership: Leadership) -> None:
+    def __init__(self, state: NodeState, queue: EventQueue, leadership: Leadership) -> None:
         self._state = state
-        self._queue = task
+        self._queue = queue
         self._leadership = leadership
         self._endpoints: tuple[Endpoint, ...] = ()
         self._registration_offset = -1
         """The offset of the last registration that this node wrote, or -1."""
-        self._watcher = CommitWatcher(task, is_needed=self._is_registration_missing, work=self._register_after_delay)
+        self._watcher = CommitWatcher(queue, is_needed=self._is_registration_missing, work=self._register_after_delay)
 
     async def register(self, endpoints: tuple[Endpoint, ...]) -> None:
         """Commit a registration with these endpoints. Below metadata.version 15 there is no registration.

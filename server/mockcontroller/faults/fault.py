@@ -28,11 +28,11 @@ class Fault:
     It lets the first ``skip`` matching requests pass, then triggers ``times`` times.
     """
 
-    def __init__(self, words: Mapping[str, Any]) -> None:
-        """Create a fault from parameters (``words``) that are already parsed. For user input, call `parse`."""
+    def __init__(self, parameters: Mapping[str, Any]) -> None:
+        """Create a fault from parameters that are already parsed. For user input, call `parse`."""
         self.id = next(_ids)
         """Unique within the process."""
-        self.parameters = words
+        self.parameters = parameters
         """The parameters that were given, parsed."""
         self.hits = 0
         """How often it has triggered."""
@@ -66,12 +66,12 @@ class Fault:
         """Called when its action first fails."""
 
     @classmethod
-    def parse(cls, said: str | Mapping[str, object]) -> Self:
+    def parse(cls, spec: str | Mapping[str, object]) -> Self:
         """Parse a fault from a string, or from a mapping of parameters as in JSON.
 
         Raises `OptionError`, a ValueError, for an invalid parameter.
         """
-        return cls(parse_fault(said))
+        return cls(parse_fault(spec))
 
     def __getitem__(self, word: str) -> Any:
         """Return the value of a parameter, or its default."""

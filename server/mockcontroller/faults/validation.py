@@ -18,19 +18,19 @@ if TYPE_CHECKING:
 _MAX_THROTTLE_TIME_MS = 2**31 - 1
 
 
-def check_fault(words: Mapping[str, Any], nodes: Sequence[NodeConfig], proxied_ids: Collection[int] = ()) -> None:
-    """Raise `OptionError` if a fault's parameters (``words``) name an unknown node, or do not fit the response."""
+def check_fault(parameters: Mapping[str, Any], nodes: Sequence[NodeConfig], proxied_ids: Collection[int] = ()) -> None:
+    """Raise `OptionError` if a fault's parameters name an unknown node, or do not fit the response."""
     node_ids = [node.node_id for node in nodes]
-    check_nodes(words, [*node_ids, *proxied_ids])
+    check_nodes(parameters, [*node_ids, *proxied_ids])
     # All nodes of a cluster have the same message definitions.
     node = nodes[0]
 
-    edit = words.get("edit")
+    edit = parameters.get("edit")
     if isinstance(edit, Mapping):
-        _check_edit(edit, words["api"], node)
+        _check_edit(edit, parameters["api"], node)
 
-    throttle_time_ms = words.get("throttle_time_ms", 0)
-    if throttle_time_ms > _MAX_THROTTLE_TIME_MS and _may_report_throttle_time(words, node):
+    throttle_time_ms = parameters.get("throttle_time_ms", 0)
+    if throttle_time_ms > _MAX_THROTTLE_TIME_MS and _may_report_throttle_time(parameters, node):
         reason = f"expected at most {_MAX_THROTTLE_TIME_MS}, since the response's field is an int32"
         raise OptionError(f"fault: throttle_time_ms={throttle_time_ms}: {reason}")
 

@@ -24,16 +24,16 @@ if TYPE_CHECKING:
     from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
 
 
-def build_security(listeners: Sequence[ListenerConfig], said: Mapping[str, Any]) -> Security:
-    """Build the security of the listeners from the mock's options (``said``).
+def build_security(listeners: Sequence[ListenerConfig], options: Mapping[str, Any]) -> Security:
+    """Build the security of the listeners from the mock's options.
 
     Raises ValueError with a one-line message.
     """
-    users = _parse_users(said.get("sasl_user", ()))
+    users = _parse_users(options.get("sasl_user", ()))
     client_files = None
-    if "tls" in said:
-        listeners, client_files = _add_generated_keys(listeners, users, said.get("tls_dir"))
-    elif "tls_dir" in said:
+    if "tls" in options:
+        listeners, client_files = _add_generated_keys(listeners, users, options.get("tls_dir"))
+    elif "tls_dir" in options:
         raise OptionError("--tls-dir requires --tls auto")
 
     security_by_name = {listener.name: ListenerSecurity(listener, users) for listener in listeners}

@@ -36,12 +36,12 @@ _INEFFECTIVE_WITH: Mapping[str, tuple[str, ...]] = {
 """For each action, the actions that would have no effect together with it."""
 
 
-def parse_fault(said: str | Mapping[str, object]) -> dict[str, Any]:
-    """Parse and validate a fault (``said``) in the form of a string or a mapping, and return its parameters.
+def parse_fault(spec: str | Mapping[str, object]) -> dict[str, Any]:
+    """Parse and validate a fault in the form of a string or a mapping, and return its parameters.
 
     Raises `OptionError`, with a suggestion for a misspelled parameter.
     """
-    raw_parameters = split_parameters(said) if isinstance(said, str) else said
+    raw_parameters = split_parameters(spec) if isinstance(spec, str) else spec
     parameters = _parse_values(raw_parameters)
     _check_prerequisites(parameters)
     for name in LAGS:
@@ -100,10 +100,10 @@ def _check_actions(parameters: Mapping[str, object]) -> None:
             raise OptionError(f"fault: {', '.join(conflicts)}: has no effect with {action.replace('_', '-')}")
 
 
-def check_nodes(words: Mapping[str, object], node_ids: Collection[int]) -> None:
-    """Raise `OptionError` if a fault's parameters (``words``) name an unknown node."""
+def check_nodes(parameters: Mapping[str, object], node_ids: Collection[int]) -> None:
+    """Raise `OptionError` if a fault's parameters name an unknown node."""
     for name in ("node", "elect", "kill"):
-        node_id = words.get(name)
+        node_id = parameters.get(name)
         # A bare ``elect`` or ``kill`` has the value True, and chooses the node itself.
         names_a_node = node_id is not None and node_id is not True
         if names_a_node and node_id not in node_ids:
@@ -143,10 +143,10 @@ def _read_json_value(name: str, text: str, start: int) -> tuple[object, int]:
     return value, end
 
 
-def format_fault(words: Mapping[str, object]) -> str:
-    """Format a fault's parameters (``words``) as a string, in the order of `PARAMETERS`."""
-    names = [name for name in PARAMETERS if name in words and words[name] is not False]
-    return " ".join(_format_parameter(PARAMETERS[name].spelling, words[name]) for name in names)
+def format_fault(parameters: Mapping[str, object]) -> str:
+    """Format a fault's parameters as a string, in the order of `PARAMETERS`."""
+    names = [name for name in PARAMETERS if name in parameters and parameters[name] is not False]
+    return " ".join(_format_parameter(PARAMETERS[name].spelling, parameters[name]) for name in names)
 
 
 def _format_parameter(name: str, value: object) -> str:

@@ -31,26 +31,26 @@ OF_SECURITY = ("config", "override", "tls", "tls_dir", "sasl_user")
 """The security options. Without any of them, all listeners are in plain text."""
 
 
-def listeners_of(said: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
-    """Build the listeners of a node from the mock's options (``said``), controller listeners first.
+def listeners_of(options: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
+    """Build the listeners of a node from the mock's options, controller listeners first.
 
     Raises ValueError with a one-line message.
     """
     settings = None
-    if not said.keys().isdisjoint(OF_SECURITY):
+    if not options.keys().isdisjoint(OF_SECURITY):
         # Imported lazily, since most mocks have no security.
         from mockcontroller.options.node_settings import NodeSettings
 
-        settings = NodeSettings(said)
+        settings = NodeSettings(options)
 
     listeners: list[ListenerConfig] = []
     for kind in LISTENER_KINDS:
-        listeners += _build_plaintext_listeners(said, settings, kind)
+        listeners += _build_plaintext_listeners(options, settings, kind)
     if settings is not None:
         listeners = list(settings.secured(listeners))
 
     for kind in LISTENER_KINDS:
-        _check_security_prefix(said, listeners, kind)
+        _check_security_prefix(options, listeners, kind)
     return tuple(listeners)
 
 

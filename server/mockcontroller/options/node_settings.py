@@ -99,12 +99,12 @@ def _parse_override(text: str) -> tuple[str, str]:
 class NodeSettings:
     """Derives a node's listeners and their security from its settings and the security options."""
 
-    def __init__(self, said: Mapping[str, Any]) -> None:
-        """Read the settings that the mock's options (``said``) name. Raises ValueError with a one-line message."""
-        self._options = said
-        self._settings = ResolvedProperties(read(said.get("config"), said.get("override", ())))
-        self._has_users = "sasl_user" in said
-        transport = "SSL" if "tls" in said else "PLAINTEXT"
+    def __init__(self, options: Mapping[str, Any]) -> None:
+        """Read the settings that the mock's options name. Raises ValueError with a one-line message."""
+        self._options = options
+        self._settings = ResolvedProperties(read(options.get("config"), options.get("override", ())))
+        self._has_users = "sasl_user" in options
+        transport = "SSL" if "tls" in options else "PLAINTEXT"
         self._default_protocol = f"SASL_{transport}" if self._has_users else transport
         """The protocol that ``--tls`` and ``--sasl-user`` select."""
         self._controller_names = controller_listeners(self._settings) or ["CONTROLLER"]

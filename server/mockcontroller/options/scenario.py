@@ -25,15 +25,17 @@ SCHEMA = FOLDER / "schema.json"
 _log = logging.getLogger("mockcontroller.options")
 
 
-def with_scenario(said: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return the options (``said``) merged with those of the scenario that they name, if any.
+def with_scenario(options: Mapping[str, Any]) -> Mapping[str, Any]:
+    """Return the options merged with those of the scenario that they name, if any.
 
     Raises `OptionError`.
     """
-    name = said.get("scenario")
+    name = options.get("scenario")
     if name is None:
-        return said
-    explicit_options = {option: value for option, value in said.items() if option != "scenario" and value is not None}
+        return options
+    explicit_options = {
+        option: value for option, value in options.items() if option != "scenario" and value is not None
+    }
     return {**read_scenario(name), **explicit_options}
 
 

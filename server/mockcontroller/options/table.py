@@ -64,7 +64,7 @@ class Type(NamedTuple):
     items: tuple[type, ...] = ()
     """The types that the items of a list or tuple may have."""
 
-    def misfit(self, value: object) -> type | None:
+    def find_invalid_type(self, value: object) -> type | None:
         """Return the type of the value or of its first invalid item, or ``None`` if the value is valid."""
         if self.items and isinstance(value, list | tuple):
             return next((type(element) for element in value if not isinstance(element, self.items)), None)
@@ -592,26 +592,26 @@ def default_of(name: str) -> Any:
     return OPTIONS[name].default
 
 
-def node_values(said: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a node's options (``said``), with defaults for those that are missing or ``None``."""
-    check_names(said, OF_ONE_NODE)
+def node_values(options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a node's options, with defaults for those that are missing or ``None``."""
+    check_names(options, OF_ONE_NODE)
     defaults = {name: default_of(name) for name in OF_ONE_NODE}
-    explicit_values = {name: value for name, value in said.items() if value is not None}
+    explicit_values = {name: value for name, value in options.items() if value is not None}
     return defaults | explicit_values
 
 
-def check(said: Mapping[str, Any]) -> None:
-    """Raise ``OptionError`` if one of the options (``said``) is unknown, out of scope or invalid."""
-    check_names(said, OPTIONS)
-    for name, value in said.items():
-        _check_prerequisites(OPTIONS[name], said)
+def check(options: Mapping[str, Any]) -> None:
+    """Raise ``OptionError`` if one of the options is unknown, out of scope or invalid."""
+    check_names(options, OPTIONS)
+    for name, value in options.items():
+        _check_prerequisites(OPTIONS[name], options)
         _check_value(OPTIONS[name], value)
 
-    if said.get("real_brokers"):
-        _check_real_brokers(said)
-    elif "real_broker_property" in said:
+    if options.get("real_brokers"):
+        _check_real_brokers(options)
+    elif "real_broker_property" in options:
         raise OptionError("--real-broker-property requires --real-brokers")
-    elif said.get("proxy_brokers"):
+    elif options.get("proxy_brokers"):
         raise OptionError("--proxy-brokers requires --real-brokers")
 
 
@@ -628,7 +628,7 @@ def _check_prerequisites(option: Option, options: Mapping[str, Any]) -> None:
 
 
 def _check_value(option: Option, value: Any) -> None:
-    invalid_type = option.type.misfit(value)
+    invalid_type = option.type.find_invalid_type(value)
     if invalid_type is not None:
         # The message names only the type, because the value may be a secret.
         raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {invalid_type.__name__}")
@@ -656,9 +656,9 @@ def _check_real_brokers(options: Mapping[str, Any]) -> None:
             )
 
 
-def check_names(said: Iterable[str], known: Iterable[str]) -> None:
-    """Raise ``UnknownOptionError``, with a suggestion, if a name in ``said`` is not among the ``known`` ones."""
-    unknown_names = [name for name in said if name not in known]
+def check_names(options: Iterable[str], known: Iterable[str]) -> None:
+    """Raise ``UnknownOptionError``, with a suggestion, if a name in ``options`` is not among the ``known`` ones."""
+    unknown_names = [name for name in options if name not in known]
     if not unknown_names:
         return
 

@@ -66,7 +66,7 @@ class ArchiveWriter:
         With ``wait``, wait for another writer instead of returning.
         """
         # One lock for all releases, so that a test run with many of them has only one extra JVM at a time.
-        lock_file = self._tools.distribution.folder.parent / "class-archives.lock"
+        lock_file = self._tools.distribution.directory.parent / "class-archives.lock"
         # An OSError means that the cache is read-only or full, or that another writer has the lock.
         with suppress(OSError), _lock_if_supported(lock_file, wait=wait) as is_locked:
             if is_locked and self._archive.is_due():

@@ -87,7 +87,7 @@ class KafkaTools:
     def class_archive(self) -> ClassArchive:
         """The class data sharing archive of this release and JVM."""
         java_version = read_java_version(str(self.java))
-        return ClassArchive.locate(self.distribution.folder, self.distribution.jars, self.java, java_version)
+        return ClassArchive.locate(self.distribution.directory, self.distribution.jars, self.java, java_version)
 
     def prepare_class_archive(self) -> None:
         """Start to write the archive in the background, if it is due.

@@ -27,9 +27,9 @@ _LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
 class CertificateAuthority:
     """Signs certificates, which clients trust if they have the authority's own certificate."""
 
-    def __init__(self, folder: Path | None = None) -> None:
-        """Load the authority in the directory ``folder``, or create one. Raises ``OptionError`` if that fails."""
-        self._authority = trustme.CA() if folder is None else _load_or_create_authority(folder)
+    def __init__(self, directory: Path | None = None) -> None:
+        """Load the authority in ``directory``, or create one. Raises ``OptionError`` if that fails."""
+        self._authority = trustme.CA() if directory is None else _load_or_create_authority(directory)
 
     @property
     def certificate(self) -> str:
@@ -108,16 +108,16 @@ class ClientFiles:
 
     certificate: str
     settings: Mapping[str, str]
-    folder: Path | None = None
+    directory: Path | None = None
 
     @contextmanager
     def written(self) -> Iterator[Mapping[str, str]]:
         """Write the files, and yield their paths by their field names in the ready line.
 
-        Files in the directory ``folder`` are kept. Without that directory they are temporary, and deleted on exit.
+        Files in ``directory`` are kept. Without that directory they are temporary, and deleted on exit.
         """
-        if self.folder is not None:
-            yield self._write(self.folder)
+        if self.directory is not None:
+            yield self._write(self.directory)
             return
         with tempfile.TemporaryDirectory(prefix="mock-controller-", ignore_cleanup_errors=True) as directory:
             yield self._write(Path(directory))

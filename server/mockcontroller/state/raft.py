@@ -71,7 +71,7 @@ class Member(Protocol):
         """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
         ...
 
-    def lost_broker(self) -> None:
+    def reschedule_broker_fencing(self) -> None:
         """Let the broker session of a killed combined node start to expire. Called for the leader only."""
         ...
 
@@ -83,11 +83,11 @@ class Member(Protocol):
         """Record the new leader. Called for the leader too."""
         ...
 
-    def miss_leader(self) -> None:
+    def schedule_election(self) -> None:
         """Start an election after the fetch timeout, because there is no leader."""
         ...
 
-    def heard_of(self, voter_id: int) -> None:
+    def handle_voter_contact(self, voter_id: int) -> None:
         """Restart a remote voter's CheckQuorum timeout, and advance the high watermark. Called for the leader only."""
         ...
 
@@ -301,7 +301,7 @@ class Raft:
         member = self._members[node_id]
         member.advance(self.high_watermark)
         if self.leader_id == NO_LEADER:
-            member.miss_leader()
+            member.schedule_election()
 
     def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
@@ -327,7 +327,7 @@ class Raft:
         was_dead = replica_id in self.dead
         self.dead.discard(replica_id)
         if self.leader is not None:
-            self.leader.heard_of(replica_id)
+            self.leader.handle_voter_contact(replica_id)
         elif was_dead:
             # The voter may complete a majority.
             for member in self._members.values():
@@ -398,16 +398,16 @@ class Raft:
 
         if self.leader_id == NO_LEADER:
             for member in self._members.values():
-                member.miss_leader()
+                member.schedule_election()
         else:
             # If the leader is not a local member, the killed node supplies the voter set.
             leader_or_killed = self.leader or killed
             if not self.has_majority(leader_or_killed.voter_ids):
-                self.elect_next(leader_or_killed, former=leader_or_killed.node_id)
+                self.elect_next(leader_or_killed, former_leader_id=leader_or_killed.node_id)
 
         broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
         if broker_endpoints is not None and self.leader is not None:
-            self.leader.lost_broker()
+            self.leader.reschedule_broker_fencing()
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
@@ -427,17 +427,17 @@ class Raft:
             self._replication.begin_epoch()
         self.on_change()
 
-    def adopt_leader(self, heard: LeaderAndEpoch) -> None:
-        """Adopt the leader that a remote node reports (``heard``), unless its epoch is stale or has a known leader."""
-        if heard.epoch < self.epoch:
+    def adopt_leader(self, reported: LeaderAndEpoch) -> None:
+        """Adopt the leader that a remote node reports, unless its epoch is stale or has a known leader."""
+        if reported.epoch < self.epoch:
             return
-        reveals_leader = self.leader_id == NO_LEADER and heard.leader_id != NO_LEADER
-        if heard.epoch == self.epoch and not reveals_leader:
+        reveals_leader = self.leader_id == NO_LEADER and reported.leader_id != NO_LEADER
+        if reported.epoch == self.epoch and not reveals_leader:
             return
 
-        if heard.address is not None:
-            self.addresses[heard.leader_id] = heard.address
-        self.begin_epoch(heard.leader_id, heard.epoch)
+        if reported.address is not None:
+            self.addresses[reported.leader_id] = reported.address
+        self.begin_epoch(reported.leader_id, reported.epoch)
         for member in list(self._members.values()):
             member.look_for_leader()
 
@@ -469,10 +469,10 @@ class Raft:
         self.wake_fetchers()
         self.on_change()
 
-    def elect_next(self, asked: Member, former: int) -> None:
+    def elect_next(self, member: Member, former_leader_id: int) -> None:
         """Make the leader step down, and elect the next voter.
 
-        The search goes through the voter set of the member ``asked``, and starts after the id of the ``former`` leader.
+        The search goes through the voter set of ``member``, and starts after ``former_leader_id``.
 
         If no other voter runs locally, a voter that never started becomes the leader, as it could in a real quorum. A
         sole voter leads again. Without a majority there is no leader. Remote voters that form a majority hold their own
@@ -480,18 +480,18 @@ class Raft:
         """
         self.vacate()
         # The voters are read only after the leader has dropped its uncommitted records, which may change the voters.
-        voter_ids = asked.voter_ids
+        voter_ids = member.voter_ids
         if not self.has_majority(voter_ids):
             return
 
-        candidates = self._list_candidates(voter_ids, after_id=former)
-        yields_to_remote_voters = candidates == [former] and self.remote_voters_have_majority(voter_ids)
+        candidates = self._list_candidates(voter_ids, after_id=former_leader_id)
+        yields_to_remote_voters = candidates == [former_leader_id] and self.remote_voters_have_majority(voter_ids)
         if not candidates or yields_to_remote_voters:
-            asked.look_for_leader()
+            member.look_for_leader()
             return
 
         # Running voters come before simulated ones, and the former leader comes last.
-        elected_id = min(candidates, key=lambda voter_id: (voter_id == former, voter_id not in self._members))
+        elected_id = min(candidates, key=lambda voter_id: (voter_id == former_leader_id, voter_id not in self._members))
         if elected_id in self._members:
             self._members[elected_id].start_election()
         else:

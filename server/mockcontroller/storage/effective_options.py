@@ -32,7 +32,7 @@ FIRST_START_OPTIONS = ("metadata_version", "quorum", "voters", "register")
 class EffectiveOptions:
     """The settings that a metadata directory determines, and the rules that combine them with the user's options.
 
-    In its methods, ``given`` is the node options that the user set.
+    In its methods, ``node_options`` are the options that the user set.
     """
 
     directory: MetadataDirectory
@@ -84,13 +84,13 @@ class EffectiveOptions:
             self.image.registrations.unregister(UnregisterControllerRecord(controller_id=voter_id))
         return replace(self, voters=(node_id,))
 
-    def build_config(self, given: Mapping[str, Any]) -> NodeConfig:
-        """Build the config of a node that starts on this directory, which supplies the options not ``given``.
+    def build_config(self, node_options: Mapping[str, Any]) -> NodeConfig:
+        """Build the config of a node that starts on this directory, which supplies the omitted options.
 
         ``FIRST_START_OPTIONS`` are ignored if the log determines them. Raises ``OptionError`` if the options do not fit
         the directory.
         """
-        options = dict(given)
+        options = dict(node_options)
         options.setdefault("release", self.newest_release())
         default_node_id = _choose_node_id(self.directory, self.voters)
         if default_node_id is not None:
@@ -101,22 +101,22 @@ class EffectiveOptions:
         config = NodeConfig.of(**options)
 
         # The options may name other voters than the directory does.
-        if "node_id" not in given and config.node_id not in config.voters:
+        if "node_id" not in node_options and config.node_id not in config.voters:
             voter_id = _choose_node_id(self.directory, config.voters)
             assert voter_id is not None, "no voter set is empty"
             config = config._replace(node_id=voter_id)
         return self.apply_log_settings(config)
 
-    def build_shared_options(self, given: Mapping[str, Any]) -> dict[str, Any]:
+    def build_shared_options(self, node_options: Mapping[str, Any]) -> dict[str, Any]:
         """Return the options that the directory determines for every node that starts on it."""
-        self.check_cluster_id(given.get("cluster_id"))
-        options: dict[str, Any] = {"cluster_id": self.cluster_id or given.get("cluster_id")}
+        self.check_cluster_id(node_options.get("cluster_id"))
+        options: dict[str, Any] = {"cluster_id": self.cluster_id or node_options.get("cluster_id")}
         if self.dynamic:
             options["quorum"] = "dynamic"
         elif self.voters or self.level is not None:
             # The log has begun without recording voters, which only a static quorum does.
             options["quorum"] = "static"
-        options_override_voters = not self.dynamic and _has_voter_option(given)
+        options_override_voters = not self.dynamic and _has_voter_option(node_options)
         if self.voters and not options_override_voters:
             options["voters"] = self.voters
         if self.level is not None:
@@ -162,18 +162,20 @@ class EffectiveOptions:
             f"voters are {', '.join(map(str, self.voters))}"
         )
 
-    def list_ignored_options(self, given: Mapping[str, Any]) -> list[str]:
+    def list_ignored_options(self, node_options: Mapping[str, Any]) -> list[str]:
         """Return the names of the given options that have no effect, because the log has already begun."""
-        names = [name for name in FIRST_START_OPTIONS if name in given]
+        names = [name for name in FIRST_START_OPTIONS if name in node_options]
         # In a static quorum --voters takes effect, unless --static-voters overrides it.
-        if not self.dynamic and "static_voters" not in given:
+        if not self.dynamic and "static_voters" not in node_options:
             names = [name for name in names if name != "voters"]
         return names
 
-    def check_cluster_id(self, given: str | None) -> None:
+    def check_cluster_id(self, cluster_id: str | None) -> None:
         """Raise ``OptionError`` if the directory has another cluster id than the given one."""
-        if given is not None and self.cluster_id is not None and given != self.cluster_id:
-            raise OptionError(f"--cluster-id {given}: the cluster id of {self.directory.root} is {self.cluster_id}")
+        if cluster_id is not None and self.cluster_id is not None and cluster_id != self.cluster_id:
+            raise OptionError(
+                f"--cluster-id {cluster_id}: the cluster id of {self.directory.root} is {self.cluster_id}"
+            )
 
     def newest_release(self) -> str:
         """Return the newest release that supports the finalized features. Raises ``DirectoryError`` if none does."""

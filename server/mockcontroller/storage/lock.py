@@ -29,11 +29,11 @@ class DirectoryLock:
     Raises ``DirectoryError`` if the directory is already locked, and ``OSError`` if the lock file cannot be created.
     """
 
-    def __init__(self, folder: Path) -> None:
-        self._directory = folder.resolve()
+    def __init__(self, directory: Path) -> None:
+        self._directory = directory.resolve()
         if self._directory in _locked_directories:
             raise self._build_in_use_error()
-        self._descriptor = open_private(folder / LOCK_FILE, os.O_RDWR | os.O_CREAT)
+        self._descriptor = open_private(directory / LOCK_FILE, os.O_RDWR | os.O_CREAT)
         try:
             self._lock_file()
         except OSError:

@@ -24,19 +24,19 @@ _CLOSED = -1
 
 
 class Segments:
-    """Appends to the last segment in the directory ``folder``, and creates the first segment if there is none.
+    """Appends to the last segment in ``directory``, and creates the first segment if there is none.
 
     ``next_offset`` is the log end offset. An incomplete tail of the log must already have been removed.
     """
 
-    def __init__(self, folder: Path, next_offset: int, *, segment_bytes: int) -> None:
-        self.folder = folder
+    def __init__(self, directory: Path, next_offset: int, *, segment_bytes: int) -> None:
+        self.directory = directory
         self.segment_bytes = segment_bytes
         self.next_offset = next_offset
         self._descriptor = _CLOSED
         self._size = 0
-        segments = log_segments(folder)
-        self._path = segments[-1] if segments else folder / segment_name(next_offset)
+        segments = log_segments(directory)
+        self._path = segments[-1] if segments else directory / segment_name(next_offset)
         self._open(self._path)
 
     def append(self, batches: Sequence[tuple[int, bytes]]) -> None:
@@ -65,7 +65,7 @@ class Segments:
         """Begin a new segment, unless the last one is empty."""
         if self._size:
             self.sync()
-            self._open(self.folder / segment_name(self.next_offset))
+            self._open(self.directory / segment_name(self.next_offset))
 
     def sync(self) -> None:
         """Wait until everything written is on the disk."""
@@ -75,18 +75,18 @@ class Segments:
         """Remove everything from ``offset`` on, including incomplete batches."""
         self.close()
         try:
-            self.next_offset = cut_log(self.folder, offset)
+            self.next_offset = cut_log(self.directory, offset)
         except LogError as error:
             # Callers handle every failure of the files as an OSError.
             raise OSError(str(error)) from None
-        self._open(log_segments(self.folder)[-1])
+        self._open(log_segments(self.directory)[-1])
 
     def remove_before(self, offset: int) -> list[Path]:
         """Remove the segments that only have records before ``offset``, but never the last segment.
 
         Returns the removed files.
         """
-        segments = log_segments(self.folder)
+        segments = log_segments(self.directory)
         removed_files = []
         for segment, next_segment in pairwise(segments):
             if (segment_base_offset(next_segment) or 0) > offset:
@@ -109,7 +109,7 @@ class Segments:
     def _open(self, path: Path) -> None:
         path.touch(mode=0o600)
         # An existing file needs this too: the process that created it may have crashed before syncing the directory.
-        sync_directory(self.folder)
+        sync_directory(self.directory)
         self.close()
         self._descriptor = open_private(path, os.O_WRONLY | os.O_APPEND)
         self._path = path

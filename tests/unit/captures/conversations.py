@@ -84,7 +84,7 @@ def list_frame_pairs(capture: Capture) -> list[tuple[bytes | None, bytes | None]
     frame_pairs = []
     for _, exchange in capture.exchanges:
         request_frame = exchange.request.data if exchange.request else None
-        response_frame = exchange.answer.data if exchange.answer else None
+        response_frame = exchange.response.data if exchange.response else None
         frame_pairs.append((request_frame, response_frame))
     return frame_pairs
 

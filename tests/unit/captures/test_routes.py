@@ -66,7 +66,7 @@ def test_real_traffic_of_haproxy_across_nat_and_vxlan_is_listed_once():
         ("127.0.0.1:36412", "10.244.0.5:58184", "10.96.0.1:9093"),
         ("127.0.0.1:57908", "10.244.0.5:58188", "10.96.0.1:9093"),
     ]
-    answered_apis = [exchange.api_key for _, exchange in capture.exchanges if exchange.answer]
+    answered_apis = [exchange.api_key for _, exchange in capture.exchanges if exchange.response]
     assert answered_apis == [ApiKey.API_VERSIONS, ApiKey.UNREGISTER_CONTROLLER] * 2
     assert len(capture.exchanges) == 4
     assert len(capture.notes) == 2

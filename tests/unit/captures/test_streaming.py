@@ -20,7 +20,7 @@ UNLIMITED = 2**30
 
 
 def list_exchanges(capture):
-    return [(exchange.number, exchange.request, exchange.answer) for _, exchange in capture.exchanges]
+    return [(exchange.number, exchange.request, exchange.response) for _, exchange in capture.exchanges]
 
 
 def stream_exchanges(monkeypatch, packets, *, backlog_bytes):

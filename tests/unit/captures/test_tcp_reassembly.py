@@ -81,7 +81,7 @@ def test_frames_are_found_in_truncated_packets() -> None:
     sent = [packet._replace(data=packet.data[:60]) for packet in build_packets(frames)]
     exchanges = [exchange for _, exchange in read_capture(BUNDLED, sent).exchanges]
     assert [exchange.api_key for exchange in exchanges] == [ApiKey.UNREGISTER_CONTROLLER] * 8
-    sizes = [(exchange.request.size, exchange.answer.size) for exchange in exchanges]
+    sizes = [(exchange.request.size, exchange.response.size) for exchange in exchanges]
     assert sizes == [(len(request), len(response)) for request, response in pair_frames(frames)]
 
 

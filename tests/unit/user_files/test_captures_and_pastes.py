@@ -82,7 +82,7 @@ def test_capture_that_begins_mid_stream_is_recognized():
     ((connection, exchange),) = read_input(BUNDLED, [(DATA / "mid-stream.pcap").read_bytes()]).exchanges
     assert connection.client.port == 22900
     assert exchange.api_key == ApiKey.API_VERSIONS
-    assert exchange.answer is not None
+    assert exchange.response is not None
 
 
 def test_request_with_trailing_bytes_is_recognized_without_a_handshake():

@@ -229,10 +229,10 @@ class _FieldLocation(NamedTuple):
 class Comparison:
     """Compares states, ignoring the fields that a client sets differently in each run, such as its salts."""
 
-    def __init__(self, one: State, other: State) -> None:
+    def __init__(self, actual: State, other: State) -> None:
         """Learn the fields to ignore from the states after two runs without faults."""
         self._ignored_fields: set[_FieldLocation] = set()
-        for first, second in zip(_list_surplus(one, other), _list_surplus(other, one), strict=False):
+        for first, second in zip(_list_surplus(actual, other), _list_surplus(other, actual), strict=False):
             if first.name != second.name:
                 # The sorted records no longer pair up, so the states differ in more than field values.
                 break
@@ -250,9 +250,9 @@ class Comparison:
                 # number, the two records describe different objects, so the difference counts.
                 self._ignored_fields.add(_FieldLocation(first.name, tuple(equal_fields), name))
 
-    def are_equal(self, one: State, other: State, *, killed: bool = False) -> bool:
+    def are_equal(self, actual: State, other: State, *, killed: bool = False) -> bool:
         """Whether the states are equal. Partition leadership is ignored if a node was ``killed``."""
-        return self._mask_state(one, killed) == self._mask_state(other, killed)
+        return self._mask_state(actual, killed) == self._mask_state(other, killed)
 
     def difference(self, found: State, wanted: State, *, killed: bool = False) -> list[str]:
         """Describe the different, the unexpected and the missing records, one per line."""

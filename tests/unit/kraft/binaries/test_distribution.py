@@ -67,7 +67,7 @@ def test_a_cached_release_needs_no_maven(tmp_path: Path, monkeypatch: pytest.Mon
     monkeypatch.setenv("PATH", str(tmp_path / "empty"))
     lib = write_cached_release(tmp_path, "4.4.0")
     distribution = KafkaDistribution.fetch("4.4.0", cache=tmp_path)
-    assert distribution.folder == lib.parent
+    assert distribution.directory == lib.parent
     assert [jar.name for jar in distribution.jars] == sorted(jar.name for jar in lib.iterdir())
     assert distribution.classpath.split(os.pathsep) == [str(jar) for jar in distribution.jars]
 
@@ -90,7 +90,7 @@ def test_the_logging_binding_has_the_version_of_the_interface(tmp_path: Path, fa
 def test_a_relative_cache_is_below_the_working_directory(tmp_path, fake_maven, monkeypatch):
     monkeypatch.chdir(tmp_path)
     monkeypatch.setenv("KAFKAPROTO_CACHE", "cache")
-    assert KafkaDistribution.fetch("4.4.0").folder == tmp_path / "cache" / "kafka-4.4.0"
+    assert KafkaDistribution.fetch("4.4.0").directory == tmp_path / "cache" / "kafka-4.4.0"
 
 
 @posix_only

@@ -95,8 +95,8 @@ def test_responses_without_requests_are_listed(capsys: Capture, data: bytes) -> 
 def test_response_without_a_length_may_have_any_error_code_after_its_request() -> None:
     response = RESPONSE.replace(b"\x00\x88", b"\x27\x10")
     ((_, exchange),) = read_input(SchemaSet.bundled(), [REQUEST, response[LENGTH_BYTES:]]).exchanges
-    assert exchange.answer is not None
-    assert exchange.answer.data == response
+    assert exchange.response is not None
+    assert exchange.response.data == response
 
 
 def test_correlation_id_is_not_taken_for_a_length(capsys: Capture) -> None:

@@ -51,7 +51,7 @@ class RecordingTap:
         self.tap = Tap(BUNDLED, nursery, self._record_exchange, self.notes.append, CaptureWriter(self.file))
 
     def _record_exchange(self, number, _connection, exchange) -> None:
-        outcome = "with response" if exchange.answer else "without response"
+        outcome = "with response" if exchange.response else "without response"
         self.exchanges.append(f"{number} {ApiKey(exchange.api_key).name} {outcome}")
 
     @asynccontextmanager
