@@ -195,7 +195,9 @@ class SimulatedCluster:
         # A real leader remembers the last fetch of a node that is silent.
         directory_id = self.raft.directory_id(node_id, self._random)
         followers = self.raft.replication.followers
-        followers.fetched(node_id, directory_id, state.committed.end_offset, self.raft.high_watermark, state.now_ms)
+        followers.record_fetch(
+            node_id, directory_id, state.committed.end_offset, self.raft.high_watermark, state.now_ms
+        )
         self.raft.broker_state.lagging.discard(node_id)
         self.raft.kill(node_id)
 

@@ -82,16 +82,11 @@ def test_fork_rejects_an_unknown_option(port: ControlPortClient) -> None:
     assert response == (400, {"error": "new_id: unknown option; expected new_cluster_id"})
 
 
-def test_fork_accepts_the_text_true(port: ControlPortClient) -> None:
+@pytest.mark.parametrize("value", ["true", "false", 1])
+def test_fork_rejects_a_value_that_is_no_boolean(port, value):
     cluster = port.start_cluster()
-    other = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": "true"}).body
-    assert other["cluster_id"] != cluster["cluster_id"]
-
-
-def test_fork_rejects_the_text_false(port: ControlPortClient) -> None:
-    cluster = port.start_cluster()
-    response = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": "false"})
-    assert response == (400, {"error": "new_cluster_id: expected a JSON boolean"})
+    response = port.request("POST", f"/clusters/{cluster['id']}/fork", {"new_cluster_id": value})
+    assert (response.status, response.body["error"]) == (400, "new_cluster_id: expected a JSON boolean")
 
 
 def test_description_names_the_leader_and_every_node(port: ControlPortClient) -> None:

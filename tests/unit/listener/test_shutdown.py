@@ -58,7 +58,7 @@ async def test_graceful_stop_responds_to_requests_in_flight(nursery: trio.Nurser
     assert server.connections == 0
 
 
-async def test_hang_up_disconnects_one_kind_of_listener_and_keeps_serving(nursery: trio.Nursery) -> None:
+async def test_closing_connections_disconnects_one_kind_of_listener_and_keeps_serving(nursery: trio.Nursery) -> None:
     """Clients get their pending responses first, and may reconnect (L1 in docs/dev/requirements.md)."""
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
@@ -69,11 +69,11 @@ async def test_hang_up_disconnects_one_kind_of_listener_and_keeps_serving(nurser
         await trio.testing.wait_all_tasks_blocked(cushion=0.01)
 
         # Both clients use the controller listener, so this must not affect them.
-        server.hang_up("broker")
+        server.close_connections("broker")
         await idle.send_all(DESCRIBE_CLUSTER)
         assert await idle.receive_some()
 
-        server.hang_up("controller")
+        server.close_connections("controller")
         assert await receive_rest(idle) == b""
         controller.held[HELD_ID].set()
         assert await receive_rest(waiting) == build_responses(1)

@@ -22,8 +22,9 @@ from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fa
 from mockcontroller.failure_points.admin.settings import AdminSettings
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.every_fault import mock_options
-from mockcontroller.failure_points.modes import run_every_fault
+from mockcontroller.failure_points.modes import run_trial
 from mockcontroller.failure_points.process.client_under_test import Function
+from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister, unregister_first
 
@@ -186,12 +187,14 @@ def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
     assert "unregistration failed" in report.wrong[0].output
 
 
-async def test_released_runner_reports_its_progress_as_tuples(autojump_clock):
+async def test_monitor_gets_the_progress_before_and_after_a_case(autojump_clock):
     options = mock_options({"register": STALE_CONTROLLERS})
     settings = AdminSettings(faults="drop=before@UnregisterController")
     progress = []
+    monitor = Monitor()
+    monitor.show_progress = progress.append
 
-    report = await run_every_fault(Function(unregister_first), options, settings, report=progress.append)
+    report = await run_trial(Function(unregister_first), options, settings, monitor, setup=None)
 
     assert collect_outcomes(report) == {"drop=before@UnregisterController#1": "same"}
     assert progress == [(0, 1, 0), (1, 1, 0)]

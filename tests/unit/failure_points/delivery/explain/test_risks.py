@@ -119,10 +119,10 @@ def test_each_report_has_the_risks(tmp_path):
     assert "&lt;b&gt;wonderland" in (tmp_path / "page.html").read_text("utf-8")
 
 
-def test_released_warning_stays_among_the_warnings_and_is_printed_once():
+def test_risk_is_printed_once_and_is_no_warning():
     report = build_report(build_run("abc", inputs="abc", latest_remedy="it waited"))
-    (warning,) = report.warnings
-    assert str(report).count(warning) == 1
+    (risk,) = report.risks
+    assert (str(report).count(risk.message), report.warnings) == (1, [])
 
 
 def test_password_in_a_named_input_is_hidden():
