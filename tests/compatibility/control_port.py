@@ -6,8 +6,8 @@ from http import HTTPStatus
 from tests.compatibility.commands import CLUSTER_ID
 from tests.compatibility.inspection_tools import EXPLANATION_PROSE
 from tests.compatibility.recordings import RANDOM_RECORD_FIELDS, mask
-from tests.compatibility.reports import UPGRADE_PROSE
 from tests.compatibility.servers import send_request
+from tests.compatibility.upgrade_reports import UPGRADE_PROSE
 from tests.unit.control.harness import control_port
 
 UNSTABLE_KEYS = (*UPGRADE_PROSE, *EXPLANATION_PROSE, *RANDOM_RECORD_FIELDS, "revision", "time", "duration_ms")

@@ -3,6 +3,7 @@
 import json
 from typing import Any
 
+from mockcontroller.failure_points.cases.risks import NamedInput, Risk, RiskCode
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
 from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
 from mockcontroller.failure_points.report.coverage import Coverage
@@ -44,9 +45,6 @@ def record_ordering() -> dict[str, Any]:
 
 def record_risks() -> dict[str, Any]:
     """Return the report of a trial that has ended early, with a lost input and with each value of ``--fail-on``."""
-    # The other recorders also run in releases that lack this module.
-    from mockcontroller.failure_points.cases.risks import NamedInput, Risk, RiskCode
-
     baseline = build_baseline(build_run("ab", inputs="ab"))
     result = report_run(build_case("drop=before@Produce#1"), build_run("a", inputs="ab"), baseline).result
     named_input = NamedInput("orders", 0, 1, "key", "OffsetCommit#1")

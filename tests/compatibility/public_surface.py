@@ -73,8 +73,6 @@ def build_surface() -> dict[str, object]:
         "definitions": list_definitions(public_paths) | list_message_definitions(),
         "attributes": list_attributes(public_paths),
         "returned": list_returned_objects(public_paths),
-        # Public constants are among the definitions. This key is for releases that pin whole modules.
-        "constants": {},
         "exports": list_exports(),
         "flags": list_flags(ROOT),
         "http": list_http(ROOT),

@@ -8,9 +8,7 @@ from pkgutil import resolve_name
 
 from tests.compatibility.recordings import RECORDINGS
 
-# Imported on demand, since an early release lacks what some recorders need.
 RECORDERS = {
-    "abbreviations": "abbreviations:record_abbreviations",
     "admin_tools": "admin_tools:record_admin_tools",
     "apply": "apply_events:record_apply",
     "batches": "batches:record_batches",
@@ -19,9 +17,8 @@ RECORDERS = {
     "constraints": "constraints_files:record_constraints",
     "control_port": "control_port:record_control_port",
     "delivery": "delivery_reports:record_delivery",
-    "every_fault": "reports:record_every_fault",
-    "every_fault_output": "reports:record_output_comparison",
-    "explain_upgrade": "reports:record_explain_upgrade",
+    "every_fault": "admin_client_reports:record_every_fault",
+    "every_fault_output": "admin_client_reports:record_output_comparison",
     "fixtures": "fixture_files:record_fixtures",
     "inspection_tools": "inspection_tools:record_inspection_tools",
     "kafka_upgrade": "upgrade_reports:record_kafka_upgrade",
@@ -33,6 +30,8 @@ RECORDERS = {
     "servers": "servers:record_servers",
     "stale_reads": "stale_reads:record_stale_reads",
 }
+STORED_DATA = ("constraints", "fixtures", "scenarios")
+"""The kinds whose recordings are kept for every release. A release replaces those of any other kind."""
 
 
 def record(kind):
@@ -50,7 +49,7 @@ def format_recording(cases):
 
 if __name__ == "__main__":
     release, *kinds = sys.argv[1:]
-    target = RECORDINGS / release
-    target.mkdir(parents=True, exist_ok=True)
     for kind in kinds or RECORDERS:
+        target = RECORDINGS / (release if kind in STORED_DATA else "latest")
+        target.mkdir(exist_ok=True)
         (target / f"{kind}.json").write_text(format_recording(record(kind)))

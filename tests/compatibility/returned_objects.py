@@ -1,7 +1,7 @@
 """The members of the objects that public names return.
 
 Such a class may be renamed or moved, so it is identified by an access path and found through type annotations. For
-example, ``mockcontroller.planner:Assessment.steps.restarts`` leads to the class of a step's restarts.
+example, ``kafkaupgrade:Assessment.checked_steps.restarts`` leads to the class of a step's restarts.
 """
 
 import ast
@@ -25,7 +25,7 @@ Members = dict[str, str | None]
 
 INTERNAL_ATTRIBUTES = ("class_archive", "cluster", "config_rules", "program", "situation")
 """The members that lead to the implementation instead of a result."""
-NESTED_RESULTS = "mockcontroller.planner:Assessment."
+NESTED_RESULTS = "kafkaupgrade:Assessment."
 """The prefix of the paths that are followed one step further, since programs read the parts of these results."""
 
 

@@ -8,20 +8,9 @@ import tomllib
 from functools import cache
 from importlib import import_module
 from pathlib import Path
-from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("kafkaproto", "kafkaupgrade", "mockcontroller")
-
-
-class CommandParser(NamedTuple):
-    """The parser of a command or subcommand."""
-
-    command: str
-    outermost: argparse.ArgumentParser
-    subcommands: list[str]
-    """The arguments that lead from ``outermost`` to ``parser``."""
-    parser: argparse.ArgumentParser
 
 
 def list_parameters(value):
@@ -98,26 +87,22 @@ def import_commands(root):
     return modules
 
 
-def walk_subcommands(parent):
-    """Yield a `CommandParser` and those of its subcommands, which argparse keeps only in private members."""
-    yield parent
-    actions = [action for action in parent.parser._actions if isinstance(action, argparse._SubParsersAction)]
+def walk_subcommands(command, parser):
+    """Yield a command and its subcommands, each with its parser. argparse keeps those only in private members."""
+    yield command, parser
+    actions = [action for action in parser._actions if isinstance(action, argparse._SubParsersAction)]
     for action in actions:
-        for name, parser in action.choices.items():
-            child = CommandParser(f"{parent.command} {name}", parent.outermost, [*parent.subcommands, name], parser)
-            yield from walk_subcommands(child)
-
-
-def iter_parsers(root):
-    """Yield a `CommandParser` for each command and subcommand."""
-    for command, module in import_commands(root).items():
-        parser = module.build_parser()
-        yield from walk_subcommands(CommandParser(command, outermost=parser, subcommands=[], parser=parser))
+        for name, subparser in action.choices.items():
+            yield from walk_subcommands(f"{command} {name}", subparser)
 
 
 def list_flags(root):
     """The options of each command and subcommand."""
-    return {entry.command: " ".join(entry.parser._option_string_actions) for entry in iter_parsers(root)}
+    return {
+        command: " ".join(parser._option_string_actions)
+        for name, module in import_commands(root).items()
+        for command, parser in walk_subcommands(name, module.build_parser())
+    }
 
 
 def list_http(root):

@@ -1,4 +1,4 @@
-"""Commands, routes and files give the results that each release recorded."""
+"""Commands, routes and files give the results that the releases recorded."""
 
 import pytest
 
@@ -6,10 +6,9 @@ from tests.compatibility.record import RECORDERS, record
 from tests.compatibility.recordings import find_differences, load_recordings
 
 
-# Abbreviations have their own test, which permits new ones.
-@pytest.mark.parametrize("kind", sorted(RECORDERS.keys() - {"abbreviations"}))
+@pytest.mark.parametrize("kind", sorted(RECORDERS))
 @pytest.mark.usefixtures("short_guard_waits")
-def test_results_match_each_release(kind):
+def test_results_match_the_recordings(kind):
     current = record(kind)
     differences = []
     for release, released in load_recordings(kind).items():

@@ -1,5 +1,6 @@
-"""Programs written against a release keep working."""
+"""The documented names, flags, routes and JSON keys of the latest release remain."""
 
+import json
 from importlib import import_module
 from operator import attrgetter
 from pkgutil import resolve_name
@@ -7,9 +8,11 @@ from typing import NamedTuple
 
 import pytest
 
-from tests.compatibility.released_surfaces import SURFACES, list_releases_with
+from tests.compatibility.public_surface import list_exports
 from tests.compatibility.returned_objects import follow_path, list_members
 from tests.compatibility.surface import ROOT, list_flags, list_http, list_instance_attributes, list_parameters
+
+SURFACE = json.loads((ROOT / "tests/compatibility/surface.json").read_text())
 
 
 class Signature(NamedTuple):
@@ -52,28 +55,25 @@ def iter_broken_definitions(module, members):
             yield f"{module}.{name}({released}) became ({current})"
 
 
-@pytest.mark.parametrize("release", sorted(SURFACES))
-def test_definitions_import_and_accept_the_same_calls(release):
+def test_definitions_import_and_accept_the_same_calls():
     broken = []
-    for module, members in SURFACES[release]["definitions"].items():
+    for module, members in SURFACE["definitions"].items():
         broken += iter_broken_definitions(module, members)
     assert not broken, "\n".join(broken)
 
 
-@pytest.mark.parametrize("release", sorted(SURFACES))
-def test_instances_keep_their_attributes(release):
+def test_instances_keep_their_attributes():
     missing = []
-    for class_path, released_names in SURFACES[release]["attributes"].items():
+    for class_path, released_names in SURFACE["attributes"].items():
         cls = resolve_name(class_path)
         current_names = {*dir(cls), *list_instance_attributes(cls)}
         missing += [f"{class_path}.{name}" for name in released_names.split() if name not in current_names]
     assert not missing, "\n".join(missing)
 
 
-@pytest.mark.parametrize("release", list_releases_with("returned"))
-def test_returned_objects_keep_their_members(release):
+def test_returned_objects_keep_their_members():
     broken = []
-    for path, members in SURFACES[release]["returned"].items():
+    for path, members in SURFACE["returned"].items():
         current = list_members(follow_path(path))
         for name, released in members.items():
             if name not in current:
@@ -83,17 +83,14 @@ def test_returned_objects_keep_their_members(release):
     assert not broken, "\n".join(broken)
 
 
-@pytest.mark.parametrize("release", list_releases_with("constants"))
-def test_constants_import(release):
-    missing = []
-    for module, names in SURFACES[release]["constants"].items():
-        missing += [f"{module}.{name}" for name in names.split() if not hasattr(import_module(module), name)]
-    assert not missing
+def test_exported_names_remain():
+    current = list_exports()
+    for module, released in SURFACE["exports"].items():
+        assert set(released.split()) <= set(current[module].split()), module
 
 
 @pytest.mark.parametrize(("kind", "list_current"), [("flags", list_flags), ("http", list_http)])
 def test_flags_routes_and_json_keys_remain(kind, list_current):
     current = list_current(ROOT)
-    for surface in SURFACES.values():
-        for name, released in surface.get(kind, {}).items():
-            assert set(released.split()) <= set(current[name].split()), name
+    for name, released in SURFACE[kind].items():
+        assert set(released.split()) <= set(current[name].split()), name

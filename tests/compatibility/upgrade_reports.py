@@ -1,4 +1,4 @@
-"""Exit codes and JSON of ``kafka-upgrade``, and the results of ``mockcontroller.planner``."""
+"""Exit codes and JSON of ``kafka-upgrade``, and the results of ``kafkaupgrade``."""
 
 import json
 import shlex
@@ -8,12 +8,12 @@ from typing import Any
 
 import pytest
 
+import kafkaupgrade
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.connect import open_stream
-from mockcontroller import planner, running, running_cluster
+from mockcontroller import running, running_cluster
 from tests.compatibility.commands import CLUSTER_ID, Transcript, reserve_address
 from tests.compatibility.recordings import mask, mask_text
-from tests.compatibility.reports import CLUSTER_OPTIONS, CONSTRAINTS, UPGRADE_PROSE
 from tests.unit.kafkaupgrade import clusters
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     ALLOW_BY_DEFAULT,
@@ -22,6 +22,37 @@ from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     deny_log,
     shorten_waits,
 )
+
+UPGRADE_PROSE = (
+    "command",
+    "dryRun",
+    "okToStop",
+    "health",
+    "commandArgs",
+    "dryRunArgs",
+    "okToStopArgs",
+    "healthArgs",
+    "warningCount",
+    "recommendedVersion",
+    "instructions",
+    "blockers",
+    "remedy",
+    "reason",
+    "verdict",
+    "about",
+    "effects",
+    "rules",
+    "assumptions",
+    "warnings",
+    "notChecked",
+    "lines",
+    "sections",
+)
+"""The JSON keys whose values may change between releases: text for people, warnings, and what we suggest."""
+
+CLUSTER_OPTIONS = {"release": "4.2", "metadata_version": "4.0", "cluster_id": CLUSTER_ID, "seed": 1}
+
+CONSTRAINTS = '[[constraint]]\nresource = "topic"\nconfig = "retention.ms"\nfrom = "4.1"\nat_least = 5000\n'
 
 COMMAND_KEYS = ("command", "dryRun", "okToStop", "health")
 ARGUMENT_KEYS = tuple(f"{key}Args" for key in COMMAND_KEYS)
@@ -137,7 +168,7 @@ def record_exit_codes(transcript: Transcript) -> None:
 def record_library() -> dict[str, Any]:
     """Plan from Python. The signature of an inspection does not show its keywords, so this call pins them."""
     with running(**CLUSTER_OPTIONS) as mock:
-        facts = planner.inspect_cluster(
+        facts = kafkaupgrade.inspect_cluster(
             bootstrap_controllers=mock.bootstrap,
             bootstrap_servers=None,
             config=ClientConfig(),
@@ -160,12 +191,12 @@ def record_library() -> dict[str, Any]:
             on_replay_progress=lambda _: None,
             on_notice=lambda _: None,
         )
-    assessment = planner.plan_upgrade(facts, planner.Goal(release_version="4.2"))
+    assessment = kafkaupgrade.plan_upgrade(facts, kafkaupgrade.Goal(release_version="4.2"))
     return render_assessment(assessment)
 
 
-def render_assessment(assessment: planner.Assessment) -> dict[str, Any]:
-    report = json.dumps(planner.render_json(assessment))
+def render_assessment(assessment: kafkaupgrade.Assessment) -> dict[str, Any]:
+    report = json.dumps(kafkaupgrade.render_json(assessment))
     return {"exit_code": assessment.exit_code, "report": parse_report(report)}
 
 
@@ -177,7 +208,7 @@ def record_repairs() -> dict[str, Any]:
     return {
         "replaced disk": render_assessment(clusters.plan(new_disk)),
         "gone voter and broker": render_assessment(clusters.plan(gone_nodes, gone={3, 6})),
-        "stop without a majority": render_assessment(planner.check_stop(gone_nodes, 2)),
+        "stop without a majority": render_assessment(kafkaupgrade.check_stop(gone_nodes, 2)),
     }
 
 

@@ -29,7 +29,7 @@ def test_each_pinned_release_has_a_number_and_a_changelog_entry():
     }
     changelog = (ROOT / "CHANGELOG.md").read_text("utf-8")
 
-    assert numbers_by_commit.keys() == {path.stem for path in (ROOT / "tests/compatibility/surfaces").iterdir()}
+    assert numbers_by_commit.keys() == {path.name[:7] for path in (ROOT / "tests/compatibility/data").glob("*.tar.gz")}
     assert [number for number in numbers_by_commit.values() if f"\n## {number}\n" not in changelog] == []
 
 
