@@ -15,7 +15,7 @@ import trio
 
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
-from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - both are released under this module
+from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - the API reference has both here
 from mockcontroller.node.ports import ListenError, close_listeners, hold_ports, listen_for
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of

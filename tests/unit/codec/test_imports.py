@@ -25,7 +25,7 @@ SLOW_IMPORTS = (
 
 
 @pytest.mark.process
-def test_importing_the_package_loads_only_its_compatibility_modules() -> None:
+def test_importing_the_package_loads_no_submodule() -> None:
     loaded = list_loaded_modules("import kafkaproto")
     assert not loaded & set(SLOW_IMPORTS)
     assert {name for name in loaded if name.startswith("kafkaproto")} == {
