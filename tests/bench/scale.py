@@ -11,7 +11,7 @@ from pathlib import Path
 from kafkaproto import messages
 from tests.bench import admin_requests, programs
 from tests.bench.rows import Row
-from tests.bench.server_process import MOCK_COMMAND, start_mock
+from tests.bench.server_process import start_mock
 from tests.bench.timing import read_child_cpu_seconds
 from tests.large_cluster import build_registration, write_cluster
 from tests.unit.handlers.acl_requests import ANY_CODES
@@ -109,10 +109,10 @@ def _compare_every_fault(small_directory, tiny_directory):
 
 
 def _time_every_fault(directory):
-    """Return the CPU time in ms of ``mock-controller every-fault``, including the client that it runs per fault."""
+    """Return the CPU time in ms of ``every-fault``, including the client that it runs per fault."""
     program = Path(sys.executable).with_name("kafka-cluster")
     client = [program, "unregister-controller", "--id", str(STALE_CONTROLLER_ID), "-C", "{bootstrap_controller}"]
-    command = [*MOCK_COMMAND, "every-fault", "--from", directory, "--", *client]
+    command = [Path(sys.executable).with_name("every-fault"), "--from", directory, "--", *client]
     before = read_child_cpu_seconds()
     subprocess.run(command, stdout=subprocess.DEVNULL, check=True)
     return (read_child_cpu_seconds() - before) * 1000

@@ -21,7 +21,7 @@ from tests.clients.delivery_page import TIMEOUT_S, Trial, format_case, update_pa
 from tests.clients.risks import describe_failing_risks, list_failing_risks
 from tests.clients.selection import parse_selection
 
-MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
+EVERY_FAULT = Path(sys.executable).with_name("every-fault")
 SETUP_ERROR_EXIT_CODE = 2
 REPEATS = 5
 DIRECTORY = Path("build/delivery")
@@ -50,13 +50,7 @@ class NoVerdictError(SystemExit):
 def run_every_fault(application: Application, directory: Path, *options: str) -> dict[str, Any]:
     """Return the JSON report."""
     broker_count = OTHER_BROKER_COUNTS.get(application.name, BROKER_COUNT)
-    command = [
-        MOCK_CONTROLLER,
-        "every-fault",
-        f"--real-brokers={broker_count}",
-        f"--timeout={TIMEOUT_S}",
-        "--format=json",
-    ]
+    command = [EVERY_FAULT, f"--real-brokers={broker_count}", f"--timeout={TIMEOUT_S}", "--format=json"]
     if application.exactly_once:
         command.append("--exactly-once")
     command += [*options, "--", *application.build_command(directory)]

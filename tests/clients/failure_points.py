@@ -1,4 +1,4 @@
-"""Runs ``mock-controller every-fault`` with many clients, and writes ``docs/reference/client-fault-results.md``.
+"""Runs ``every-fault`` with many clients, and writes ``docs/reference/client-fault-results.md``.
 
 ``every-fault`` repeats a command with each fault at each of its requests. It fills in placeholders such as
 ``{bootstrap_server}`` and ``{directory:ID}`` from the mock. The mock's behaviour is "vanilla" (Apache Kafka) for
@@ -102,7 +102,7 @@ def run_trial(trial: Trial, environment: Mapping[str, str]) -> Report:
     """Return the JSON report of ``every-fault`` for one command."""
     path = f"{SCRIPTS_DIRECTORY}{os.pathsep}{os.environ['PATH']}"
     result = subprocess.run(
-        ["mock-controller", "every-fault", "--format", "json", *shlex.split(trial.options), "--", *trial.command],
+        ["every-fault", "--format", "json", *shlex.split(trial.options), "--", *trial.command],
         env={**os.environ, **environment, "PATH": path},
         stdout=subprocess.PIPE,
         text=True,

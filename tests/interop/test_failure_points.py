@@ -1,4 +1,4 @@
-"""Tests that `mock-controller every-fault` finds the error-handling bugs of Kafka 4.4.0's own tools.
+"""Tests that `every-fault` finds the error-handling bugs of Kafka 4.4.0's own tools.
 
 The command runs a tool against a mock once for each injected fault (P3 in docs/dev/requirements.md). If the tool fails,
 the outcome is `clean-failure` for an unchanged cluster, `half-done` for a partial change, and `false-failure` for a
@@ -11,7 +11,6 @@ import json
 import os
 import signal
 import subprocess
-import sys
 from pathlib import Path
 
 import pytest
@@ -24,6 +23,7 @@ from kafkaproto.tools.inspect.proxy import Tap
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST
+from tests.unit.command.every_fault_runs import EVERY_FAULT
 
 from .feature_requests import RANGES_4_4, register
 from .real_kafka import wait_until
@@ -31,8 +31,7 @@ from .real_quorum import RealQuorum
 
 pytestmark = pytest.mark.interop
 
-MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
-REAL_KAFKA = str(MOCK_CONTROLLER.with_name("real-kafka"))
+REAL_KAFKA = str(EVERY_FAULT.with_name("real-kafka"))
 # every-fault replaces the placeholders in braces in a tool's arguments.
 CONNECTION = ("--bootstrap-controller", "{bootstrap_controller}")
 STALE_ID = 9990
@@ -44,7 +43,7 @@ LOST_RESPONSE = "drop=after@UnregisterController#1"
 
 def assert_outcomes(tools, *, mock_options, tool_command, expected):
     """Inject each fault that is a key of ``expected``, and check that every-fault fails with those outcomes."""
-    every_fault = [MOCK_CONTROLLER, "every-fault", "--format", "json", "--faults", ",".join(expected), *mock_options]
+    every_fault = [EVERY_FAULT, "--format", "json", "--faults", ",".join(expected), *mock_options]
     command = [*every_fault, "--", REAL_KAFKA, tools.version, *tool_command]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     assert result.returncode == 1, result.stderr

@@ -85,7 +85,7 @@ def test_first_line_names_the_mistake(prepare, old, new, cause):
 
 def test_ctrl_c_keeps_the_loss_that_the_short_command_has_named(prepare):
     faults = "move@Produce#1,crash=before@Produce#1,rejected-write@Produce#1"
-    command = [*EVERY_FAULT, "--faults", faults, *prepare("--real-brokers 1", "")]
+    command = [EVERY_FAULT, "--faults", faults, *prepare("--real-brokers 1", "")]
 
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, process_group=0
@@ -98,5 +98,5 @@ def test_ctrl_c_keeps_the_loss_that_the_short_command_has_named(prepare):
     assert wrong_run.startswith("wrong run of crash=before@Produce#1: its output lacks records; 1 lost: ")
     assert "crash=before@Produce#1: its output lacks records (in 1 of 1 tries)" in stdout
     assert stdout.endswith(": 1 wrong, 1 not run, 1 risk (1 failing)\n")
-    assert stderr == "mock-controller every-fault: interrupted: 1 of 3 cases did not run\n"
+    assert stderr == "every-fault: interrupted: 1 of 3 cases did not run\n"
     assert process.returncode == 128 + signal.SIGINT

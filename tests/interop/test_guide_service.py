@@ -10,7 +10,7 @@ import pytest
 from mockcontroller.real_kafka.process import reserve_port
 from tests.browser import open_at_width, save_screenshot, wait_for_text
 from tests.interop.delivery_commands import SERVICE_FLAGS
-from tests.unit.command.every_fault_runs import MOCK_CONTROLLER, run_every_fault
+from tests.unit.command.every_fault_runs import EVERY_FAULT, run_every_fault
 from tests.unit.docs.console import ROOT
 from tests.unit.docs.pages import find_files
 
@@ -58,8 +58,7 @@ def test_service_that_commits_first_loses_a_record(tmp_path, request):
 def test_loss_and_its_cause_are_still_in_a_small_terminal_at_the_end(tmp_path):
     arguments = write_service(tmp_path, LOSSY_SERVICE, "--fail-fast")
 
-    program = MOCK_CONTROLLER.with_name("every-fault")
-    process = subprocess.run([program, *arguments], capture_output=True, text=True, check=False)
+    process = subprocess.run([EVERY_FAULT, *arguments], capture_output=True, text=True, check=False)
 
     rows = [line[start : start + 120] for line in process.stdout.splitlines() for start in range(0, len(line) + 1, 120)]
     # The shell's prompt takes the last of the 24 rows.

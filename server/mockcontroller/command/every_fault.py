@@ -14,7 +14,7 @@ import trio
 
 from kafkaproto.tools.arguments import USAGE
 from mockcontroller.command.every_fault_output import ReportOptions, TolerantStream, print_failure
-from mockcontroller.command.every_fault_parser import NAME, build_parser
+from mockcontroller.command.every_fault_parser import PROGRAM, build_parser
 from mockcontroller.command.every_fault_progress import show_progress
 from mockcontroller.command.every_fault_signals import Interruption, list_hangups
 from mockcontroller.failure_points.every_fault import SETTINGS, add_broker_listener, add_real_brokers, mock_options
@@ -30,6 +30,7 @@ from mockcontroller.failure_points.modes import (
 from mockcontroller.failure_points.process.commands import build_client
 from mockcontroller.failure_points.report.redaction import Redactor
 from mockcontroller.failure_points.report.title import name_program
+from mockcontroller.logs import stdio
 from mockcontroller.options.table import check
 
 if TYPE_CHECKING:
@@ -57,13 +58,14 @@ class _Invocation(NamedTuple):
     redactor: Redactor
 
 
-def main(argv: Sequence[str], name: str = NAME) -> int:
-    """Run the command and return its exit code. Its messages use the ``name`` that the user has typed.
+def main(argv: Sequence[str] | None = None) -> int:
+    """Run the command and return its exit code.
 
     Raises ``SystemExit`` for ``--help``, invalid options and signals.
     """
-    own_arguments, command = _split_at_dashes(argv)
-    parser = build_parser(name)
+    stdio.open_missing()
+    own_arguments, command = _split_at_dashes(sys.argv[1:] if argv is None else argv)
+    parser = build_parser()
     wants_help = not {"-h", "--help", "--version"}.isdisjoint(own_arguments)
     # Without a command the arguments are not parsed, so that the error is about the missing command.
     arguments_to_parse = own_arguments if command or wants_help else []
@@ -120,12 +122,12 @@ def _run_trial(parser: argparse.ArgumentParser, invocation: _Invocation, interru
             run = partial(run_trial, client, options, settings, monitor, setup)
             report = trio.run(interruption.run, run, monitor)
     except TRIAL_ERRORS as error:
-        print_failure(parser.prog, redactor.text(str(error)))
+        print_failure(PROGRAM, redactor.text(str(error)))
         return None
     except (ValueError, OSError) as error:
         parser.error(redactor.text(str(error)))
     if report is None:
-        print_failure(parser.prog, "interrupted before the first case, so no case ran")
+        print_failure(PROGRAM, "interrupted before the first case, so no case ran")
     return report
 
 
@@ -142,7 +144,7 @@ def _run_and_report(parser: argparse.ArgumentParser, invocation: _Invocation, in
     if report.error is not None:
         errors.insert(0, report.error)
     for error in errors:
-        print_failure(parser.prog, error)
+        print_failure(PROGRAM, error)
     if report.wrong or report.failing_risks:
         return EXIT_WRONG
     return EXIT_USAGE if errors else EXIT_RIGHT

@@ -1,4 +1,4 @@
-"""The options and the help of ``every-fault``, which is also a subcommand of ``mock-controller``."""
+"""The options and the help of ``every-fault``."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ import textwrap
 from kafkaproto.text_files import MAX_FILE_BYTES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
-from mockcontroller.command.process import PROGRAM
+from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
 from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
 from mockcontroller.failure_points.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, RiskCode
 from mockcontroller.failure_points.delivery.faults.syntax import format_defaults, format_names_for_help
@@ -17,9 +17,7 @@ from mockcontroller.failure_points.every_fault import USABLE
 from mockcontroller.failure_points.modes import SETTING_DEFAULTS
 from mockcontroller.options.table import GROUPS, OPTIONS, Option
 
-COMMAND = "every-fault"
-NAME = f"{PROGRAM} {COMMAND}"
-"""The name of the subcommand."""
+PROGRAM = "every-fault"
 
 _DEFAULT_TEXTS = {
     "nodes": "3000, 3001 and 3002, with --release and --behaviour",
@@ -45,13 +43,13 @@ It runs the command without faults, then once for each case, and reports where i
 
 examples:
   Does a service lose or duplicate records? It runs unmodified, on real brokers:
-    {name} --service --broker-listen 127.0.0.1:9092 --input-topic orders \\
+    every-fault --service --broker-listen 127.0.0.1:9092 --input-topic orders \\
         --input orders.txt -- java -jar billing.jar
   The same for an application that ends by itself:
-    {name} --real-brokers 2 -- \\
+    every-fault --real-brokers 2 -- \\
         python relay.py {bootstrap_server} {input_topic} {output_topic} {group}
   Does an admin client survive a leader change or a lost response? It runs on a mock of three controllers:
-    {name} --register 9990=4.0 -- \\
+    every-fault --register 9990=4.0 -- \\
         kafka-cluster unregister-controller --bootstrap-controller {bootstrap_controller} --id 9990
 """
 
@@ -81,7 +79,7 @@ class _Parser(OneLineParser):
     """Its help only names the mock's options, which would otherwise bury its own."""
 
     def format_help(self) -> str:
-        lines = [f"options of the mock, which {PROGRAM} --help describes:"]
+        lines = [f"options of the mock, which {MOCK_PROGRAM} --help describes:"]
         for heading, options in _list_mock_options().items():
             text = f"{heading}: {' '.join(option.flag for option in options)}"
             lines += textwrap.wrap(
@@ -91,25 +89,19 @@ class _Parser(OneLineParser):
         lines += [
             f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
         ]
-        return "\n".join([_build_own_parser(OneLineParser, self.prog).format_help(), *lines, ""])
+        return "\n".join([_build_own_parser(OneLineParser).format_help(), *lines, ""])
 
 
-def build_parser(name: str = NAME) -> argparse.ArgumentParser:
-    """Build the argument parser for the ``name`` that the user has typed."""
-    parser = _build_own_parser(_Parser, name)
+def build_parser() -> argparse.ArgumentParser:
+    """Build the argument parser."""
+    parser = _build_own_parser(_Parser)
     for heading, options in _list_mock_options().items():
         add_options(parser.add_argument_group(heading), options)
     return parser
 
 
-def list_own_options() -> set[str]:
-    """Return the options that the command has beside those of the mock."""
-    return _build_own_parser(OneLineParser, NAME).collect_options()
-
-
-def _build_own_parser(parser_class: type[OneLineParser], name: str) -> OneLineParser:
-    description = _DESCRIPTION.replace("{name}", name)
-    parser = parser_class(prog=name, usage=_USAGE, description=description, epilog=_EPILOG, allow_abbrev=False)
+def _build_own_parser(parser_class: type[OneLineParser]) -> OneLineParser:
+    parser = parser_class(prog=PROGRAM, usage=_USAGE, description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
     _add_application_options(parser)
     _add_input_options(parser)
     _add_output_options(parser)

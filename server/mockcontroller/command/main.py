@@ -29,7 +29,6 @@ Simulates the active KRaft controller of a Kafka cluster, for admin clients and 
 
 subcommands (each has its own --help):
   explain-upgrade  report what blocks the upgrade of a real cluster, and plan it
-  every-fault      tell whether an application loses records, or an admin client fails; also a command of its own
   serve            create clusters on demand over HTTP
 
 examples:
@@ -59,7 +58,6 @@ controller registrations:
 
 COMMANDS = {
     "explain-upgrade": "mockcontroller.command.explain_upgrade",
-    "every-fault": "mockcontroller.command.every_fault",
     "serve": "mockcontroller.command.serve",
 }
 """The subcommands and their modules."""
@@ -75,24 +73,12 @@ class _Parser(OneLineParser):
         self.epilog = f"{format_parameter_help()}\n{_EPILOG}"
         return super().format_help()
 
-    def describe_unrecognized(self, words: Sequence[str]) -> str:
-        """Name the command every-fault if an option is one of its own."""
-        # Imported here to keep it out of an ordinary start.
-        from mockcontroller.command import every_fault_parser
-
-        own_options = every_fault_parser.list_own_options().difference(self.collect_options())
-        for name, _, _ in (word.partition("=") for word in words):
-            if name in own_options:
-                command = every_fault_parser.COMMAND
-                return f"{name} is an option of the command {command}: {command} [OPTIONS] -- COMMAND"
-        return super().describe_unrecognized(words)
-
 
 def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser."""
     parser = _Parser(
         prog=PROGRAM,
-        usage="%(prog)s [explain-upgrade | every-fault | serve] [OPTIONS]",
+        usage="%(prog)s [explain-upgrade | serve] [OPTIONS]",
         description=_DESCRIPTION,
         allow_abbrev=False,
     )

@@ -24,7 +24,7 @@ def format_rerun_commands(report: Report, own_arguments: Sequence[str], command:
     kept_arguments = _remove_options(own_arguments, CASE_OPTIONS)
     commands = {}
     for result in report.results:
-        arguments = ["mock-controller", "every-fault", *list_case_arguments(result)]
+        arguments = ["every-fault", *list_case_arguments(result)]
         commands[result.name] = shlex.join([*arguments, *kept_arguments, "--", *command])
     return commands
 

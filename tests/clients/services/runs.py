@@ -10,7 +10,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from tests.clients.delivery import BROKER_COUNT, MOCK_CONTROLLER
+from tests.clients.delivery import BROKER_COUNT, EVERY_FAULT
 from tests.clients.delivery_page import format_case
 from tests.clients.risks import describe_failing_risks, list_failing_risks
 from tests.clients.services.catalog import Service
@@ -68,7 +68,7 @@ class Run(NamedTuple):
 
 def build_command(installation: Installation, *options: str) -> list[str]:
     """Return the ``every-fault`` command that judges a service."""
-    command = [str(MOCK_CONTROLLER), "every-fault", "--real-brokers", str(BROKER_COUNT), *_SERVICE_OPTIONS]
+    command = [str(EVERY_FAULT), "--real-brokers", str(BROKER_COUNT), *_SERVICE_OPTIONS]
     command += installation.service.program.input_options
     command += installation.service.program.options
     if installation.service.exactly_once:

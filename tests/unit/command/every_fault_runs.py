@@ -1,4 +1,4 @@
-"""Runs ``mock-controller every-fault`` as a subprocess."""
+"""Runs ``every-fault`` as a subprocess."""
 
 from __future__ import annotations
 
@@ -6,9 +6,8 @@ import subprocess
 import sys
 from pathlib import Path
 
-MOCK_CONTROLLER = Path(sys.executable).with_name("mock-controller")
-EVERY_FAULT = (str(MOCK_CONTROLLER), "every-fault")
-KAFKA_CLUSTER = str(MOCK_CONTROLLER.with_name("kafka-cluster"))
+EVERY_FAULT = Path(sys.executable).with_name("every-fault")
+KAFKA_CLUSTER = str(EVERY_FAULT.with_name("kafka-cluster"))
 UNREGISTER_COMMAND = (
     KAFKA_CLUSTER,
     "unregister-controller",
@@ -22,4 +21,4 @@ UNREGISTER_COMMAND = (
 
 def run_every_fault(*arguments: str) -> subprocess.CompletedProcess[str]:
     """Run every-fault with these arguments, and capture its output."""
-    return subprocess.run([*EVERY_FAULT, *arguments], capture_output=True, text=True, timeout=300, check=False)
+    return subprocess.run([EVERY_FAULT, *arguments], capture_output=True, text=True, timeout=300, check=False)

@@ -1,4 +1,4 @@
-"""Tests the output, reports and exit codes of ``mock-controller every-fault`` as a process.
+"""Tests the output, reports and exit codes of ``every-fault`` as a process.
 
 every-fault runs a client against the controllers 3000 to 3002. A case injects one fault at one of its requests.
 Most clients here send ApiVersions and DescribeCluster, and then unregister the stale controller 9990.
@@ -19,8 +19,8 @@ from xml.etree import ElementTree
 import pytest
 
 from tests.unit.command.every_fault_runs import (
+    EVERY_FAULT,
     KAFKA_CLUSTER,
-    MOCK_CONTROLLER,
     UNREGISTER_COMMAND,
     run_every_fault,
 )
@@ -125,7 +125,7 @@ def test_failed_case_prints_the_options_that_reproduce_it(client_without_retries
 
 def test_command_can_use_a_broker_listener_with_authentication() -> None:
     arguments = (
-        str(MOCK_CONTROLLER.with_name("kafka-configs")),
+        str(EVERY_FAULT.with_name("kafka-configs")),
         "--alter",
         "--entity-type",
         "brokers",

@@ -50,7 +50,7 @@ def pause_at_run(number, *options, prefix=(), output=subprocess.PIPE):
     """Yield every-fault, and the connection on which that run of its client waits. The third has the first fault."""
     with socket.create_server(("127.0.0.1", 0)) as server:
         server.settimeout(60)
-        command = [*prefix, *EVERY_FAULT, "--jobs", "1", *options, *build_client(number, server.getsockname()[1])]
+        command = [*prefix, EVERY_FAULT, "--jobs", "1", *options, *build_client(number, server.getsockname()[1])]
         with (
             subprocess.Popen(command, stdout=output, stderr=output, text=True) as process,
             server.accept()[0] as client,
@@ -121,7 +121,7 @@ def test_signal_during_the_reports_discards_none(number, tmp_path, monkeypatch, 
 def test_sigterm_ends_a_report_that_has_no_reader(tmp_path):
     for name in ("r.xml", "r.html"):
         os.mkfifo(name)
-    command = [*EVERY_FAULT, *RIGHT, "--junit-xml", "r.xml", "--html", "r.html", *build_client()]
+    command = [EVERY_FAULT, *RIGHT, "--junit-xml", "r.xml", "--html", "r.html", *build_client()]
 
     with subprocess.Popen(command) as process:
         assert "<testsuite" in (tmp_path / "r.xml").read_text("utf-8")
@@ -179,7 +179,7 @@ def test_failed_first_run_prints_its_lines_without_passwords_and_leaves_no_empty
     assert main(["--html", "r.html", "--", *command]) == 2
 
     cause, label, first, second = capsys.readouterr().err.splitlines()
-    assert cause == "mock-controller every-fault: without any fault it exits with 3"
+    assert cause == "every-fault: without any fault it exits with 3"
     assert (label, first) == ("its output:", "  one")
     assert second.startswith("    two --password=")
     assert "wonderland" not in second

@@ -26,7 +26,7 @@ from unittest import mock
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaupgrade.commands import kafka_upgrade
-from mockcontroller.command import every_fault_program
+from mockcontroller.command import every_fault
 from mockcontroller.command import main as mock_controller
 
 PATH = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
@@ -43,7 +43,7 @@ _VARIABLE = re.compile(f"({_PORT}|{_ID})")
 """A value that differs in each run, for which the page shows an example."""
 
 _MAINS: dict[str, Callable[[Sequence[str]], int]] = {
-    "every-fault": every_fault_program.main,
+    "every-fault": every_fault.main,
     "kafka-cluster": kafka_cluster.main,
     "kafka-configs": kafka_configs.main,
     "kafka-features": kafka_features.main,

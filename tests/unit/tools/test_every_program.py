@@ -15,7 +15,7 @@ from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller import running
-from mockcontroller.command import every_fault_program, mock_broker, real_kafka
+from mockcontroller.command import every_fault, mock_broker, real_kafka
 from mockcontroller.command import main as mock_controller
 
 Capture = pytest.CaptureFixture[str]
@@ -29,7 +29,7 @@ KAFKA_TOOLS: dict[str, Main] = {
     "kafka-storage": kafka_storage.main,
 }
 OWN_PROGRAMS: dict[str, Main] = {
-    "every-fault": every_fault_program.main,
+    "every-fault": every_fault.main,
     "kafkaproto": kafkaproto_command.main,
     "kafka-upgrade": kafka_upgrade.main,
     "mock-broker": mock_broker.main,
@@ -78,7 +78,6 @@ def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsy
         ("kafka-configs --bootstrap-server x:1 --descrieb", "--descrieb (did you mean --describe?)"),
         ("kafka-storage info --confg x", "--confg (did you mean --config?)"),
         ("mock-controller explain-upgrade --frm x --release-version 4.2", "--frm (did you mean --from?)"),
-        ("mock-controller --service --input-topic orders -- java", "--service is an option of the command every-fault"),
         ("every-fault --servce -- java", "--servce (did you mean --service?)"),
         ("mock-controller --listn x", "--listn (did you mean --listen?)"),
         ("mock-broker --bootstrap-contoller x:1", "(did you mean --bootstrap-controller?)"),

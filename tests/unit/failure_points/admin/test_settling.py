@@ -55,7 +55,7 @@ def test_command_reports_a_timeout_without_usage_advice(monkeypatch, capsys):
 
     monkeypatch.setattr(modes, "run_admin_trial", time_out)
     assert every_fault.main(["--", "true", "{bootstrap_controller}"]) == 2
-    assert capsys.readouterr().err == "mock-controller every-fault: did not settle\n"
+    assert capsys.readouterr().err == "every-fault: did not settle\n"
 
 
 def test_command_reports_a_missing_directory_in_one_line(tmp_path, capsys):

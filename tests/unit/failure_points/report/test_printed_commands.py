@@ -104,7 +104,7 @@ def test_report_on_a_function_gives_no_options():
 def test_python_api_has_the_whole_command_with_literal_characters():
     commands = format_rerun_commands(REPORT, ["--faults", "all", "--key-separator", "\t"], ARGUMENTS)
 
-    assert shlex.split(commands[CASE])[2:] == ["--faults", CASE, "--key-separator", "\t", "--", *ARGUMENTS]
+    assert shlex.split(commands[CASE]) == ["every-fault", "--faults", CASE, "--key-separator", "\t", "--", *ARGUMENTS]
 
 
 def test_advice_for_an_intermittent_failure_selects_its_case_and_repeats_it(read_arguments):
