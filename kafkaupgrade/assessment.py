@@ -114,11 +114,7 @@ def plan_upgrade(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
     """
     situation = Situation(facts, goal or Goal())
     rule_sets.validate_goal(situation)
-    return assess(situation)
 
-
-def assess(situation: Situation) -> Assessment:
-    """Check the cluster and plan the steps like `plan_upgrade`, but without validating the goal."""
     # The rules judge the cluster after each simulated step, and most steps leave most configs as they are.
     with reuse_validations():
         results = rule_sets.apply_rules(rule_sets.list_present_rules(situation), situation)

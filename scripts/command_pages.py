@@ -157,7 +157,7 @@ def _render_arguments(
 def _is_essential(parser: argparse.ArgumentParser, action: argparse.Action) -> bool:
     """Return whether the command needs this argument or an alternative to it."""
     groups = [group for group in parser._mutually_exclusive_groups if group.required]
-    # With --fallback, a tool checks its bootstrap options itself.
+    # kafka-features checks its bootstrap options itself, since its offline subcommands need none.
     is_bootstrap = action.dest in ("bootstrap_server", "bootstrap_controller")
     is_alternative = any(action in group._group_actions for group in groups)
     return not action.option_strings or action.required or is_bootstrap or is_alternative

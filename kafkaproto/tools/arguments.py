@@ -10,7 +10,7 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NoReturn
 
-from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, attach_values
+from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, attach_cluster_id
 
 FAILURE = 1
 """The exit code of Kafka's tools for any failure. Some of them also use it after ``--help``."""
@@ -30,7 +30,7 @@ _SUGGESTION_CUTOFF = 0.75
 _MIN_PART_LENGTH = 2
 """The fewest letters of an option's name for which it is suggested, as ``--node-id`` is for ``--id``."""
 
-_NEVER_ABBREVIATED = (CONNECT_TO, EXPECT_CLUSTER_ID, FALLBACK, "--assume-stopped")
+_NEVER_ABBREVIATED = (CONNECT_TO, EXPECT_CLUSTER_ID, "--assume-stopped")
 """Kafka's tools lack these options, so they must not make an abbreviation such as ``--co`` ambiguous."""
 
 
@@ -129,9 +129,9 @@ class DiscreetParser(argparse.ArgumentParser):
         misplaced = [name for name in names if name.startswith("--") and name in self._option_string_actions]
         if misplaced and self.parent_options:
             self.reject(f"{' '.join(misplaced)} must come after the command")
-        self.reject(self.describe_unrecognized(arguments))
+        self.reject(self._describe_unrecognized(arguments))
 
-    def describe_unrecognized(self, arguments: Sequence[str]) -> str:
+    def _describe_unrecognized(self, arguments: Sequence[str]) -> str:
         """Return the error message for the unexpected arguments."""
         options = self.collect_options().union(self.parent_options)
         return unrecognized(arguments, options, in_front=(*self.parent_options, *self._option_string_actions))
@@ -142,7 +142,7 @@ class DiscreetParser(argparse.ArgumentParser):
         for subparser in self._iter_subparsers():
             subparser.parent_options = (*self.parent_options, *self._option_string_actions)
         try:
-            return super().parse_known_args(attach_values(self._current_arguments), namespace)
+            return super().parse_known_args(attach_cluster_id(self._current_arguments), namespace)
         finally:
             self._current_arguments = ()
 

@@ -1,6 +1,6 @@
 """Finds everything that blocks a feature update: each node with its role, range and remedy, and each invalid config.
 
-An UpdateFeatures response names only the first blocker. The mock's log, a dry run and ``explain-upgrade`` name all.
+An UpdateFeatures response names only the first blocker. The mock's log, a dry run and ``kafka-upgrade`` name all.
 """
 
 from __future__ import annotations

@@ -127,7 +127,7 @@ def choose_patch(situation: Situation, release: str) -> PatchChoice:
         if fix is not None and defect.may_affect(situation):
             minimum = max(minimum, fix, key=release_number)
             reasons.append(f"{name_defective_patches(defect, release)} {defect.effect}")
-    # Explicit feature levels may belong to a release that was never tested.
+    # The binaries of --kafka-home may belong to a release that was never tested.
     recommended = LAST_TESTED_PATCHES.get(release, minimum)
     return PatchChoice(recommended, minimum, tuple(reasons))
 

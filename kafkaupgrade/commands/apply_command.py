@@ -207,7 +207,7 @@ def run(options: argparse.Namespace, command_line: CommandLine) -> int:
         goal = upgrade_options.build_goal(options)
         values = {field.name: getattr(options, field.name) for field in fields(RunOptions)}
         values["hosts"] = _map_hosts(options.hosts)
-        inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+        inputs = upgrade_options.build_inputs(options, PROGRAM)
         with upgrade_options.show_inspection(None, inputs, PROGRAM) as callbacks:
             printer = EventPrinter(options.format, verbose=options.verbose)
             console = Console(

@@ -12,7 +12,6 @@ from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError, apply_connection_options, read_config
 from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.terminal import print_message
-from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.gate_terms import (
     ACCEPT_BOOTSTRAP_SERVERS,
     DEFAULT_STATE_FILE,
@@ -187,7 +186,7 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
     from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
 
     wait = _build_wait(options)
-    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+    inputs = upgrade_options.build_inputs(options, PROGRAM)
     if options.command == "health" and options.only_listener:
         inputs["listener_node_ids"] = options.node_id
         inputs["listener_clients"] = {

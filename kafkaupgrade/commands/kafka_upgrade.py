@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 from kafkaproto.tools.runner import run_printing
 from kafkaupgrade.commands import apply_command, clients_command, demo_command, gate_commands, upgrade_options
 from kafkaupgrade.commands.terminal import WrappingParser
-from kafkaupgrade.facts import gate_terms
 from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
 from kafkaupgrade.rollout.command_line import CommandLine
 
@@ -148,7 +147,7 @@ def _assess(options: argparse.Namespace) -> Assessment:
     from kafkaupgrade.assessment import check_cluster, plan_upgrade
 
     goal = upgrade_options.build_goal(options)
-    inputs = upgrade_options.build_inputs(options, PROGRAM, leader_wait_s=gate_terms.LEADER_WAIT_S)
+    inputs = upgrade_options.build_inputs(options, PROGRAM)
     inputs["kafka_home"] = options.kafka_home
     facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM)
     if options.command == "plan":

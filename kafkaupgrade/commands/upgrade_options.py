@@ -1,4 +1,4 @@
-"""The options that ``kafka-upgrade`` and ``explain-upgrade`` share, and the inspection and goal that they describe."""
+"""The options that the commands of ``kafka-upgrade`` share, and the inspection and goal that they describe."""
 
 from __future__ import annotations
 
@@ -19,6 +19,7 @@ from kafkaproto.tools.arguments import USAGE
 from kafkaproto.tools.connection_options import add_bootstrap, add_command_config
 from kafkaproto.tools.runner import ToolError, apply_connection_options, read_config
 from kafkaupgrade.commands.terminal import measure_width, print_message
+from kafkaupgrade.facts import gate_terms
 
 if TYPE_CHECKING:
     from kafkaupgrade.assessment import Assessment
@@ -112,13 +113,6 @@ def add_target_option(parser: argparse._ActionsContainer, *, needs_target: bool)
     parser.add_argument("--release-version", metavar="VERSION", required=needs_target, help=target_help)
 
 
-def add_goal_options(parser: argparse.ArgumentParser, *, needs_target: bool) -> None:
-    """Add the options that describe the upgrade. ``needs_target`` makes ``--release-version`` required."""
-    add_target_option(parser, needs_target=needs_target)
-    add_membership_options(parser)
-    add_validation_options(parser)
-
-
 def add_membership_options(parser: argparse._ActionsContainer) -> None:
     """Add the options that let a plan remove nodes, or change the kind of the quorum."""
     add_gone_option(parser)
@@ -145,7 +139,9 @@ def add_validation_options(parser: argparse._ActionsContainer) -> None:
 
 def add_report_options(parser: argparse.ArgumentParser) -> None:
     """Add the options of the report that ``check`` and ``plan`` print."""
-    add_goal_options(parser, needs_target=False)
+    add_target_option(parser, needs_target=False)
+    add_membership_options(parser)
+    add_validation_options(parser)
     add_evidence_options(parser)
     add_verbose_option(parser)
 
@@ -251,7 +247,7 @@ def _list_user_errors() -> tuple[type[Exception], ...]:
     return ClientError, GoalError, ToolError
 
 
-def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> Goal:
+def build_goal(options: argparse.Namespace) -> Goal:
     """Build the goal that the options describe.
 
     Raises ``GoalError`` or ``ToolError`` if an option is invalid.
@@ -277,7 +273,6 @@ def build_goal(options: argparse.Namespace, *, predicts_kafka: bool = False) -> 
         restart_all=getattr(options, "restart_all", False),
         batch_size=getattr(options, "batch", 1),
         config_rules=rules,
-        predicts_kafka=predicts_kafka,
         client_evidence=_read_evidence(getattr(options, "client_evidence", None), options.release_version),
     )
 
@@ -290,7 +285,7 @@ def _read_evidence(paths: list[str] | None, release_version: str | None) -> Clie
     return read_evidence_option(paths, release_version)
 
 
-def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: float = math.inf) -> dict[str, Any]:
+def build_inputs(options: argparse.Namespace, program: str) -> dict[str, Any]:
     """Build the keyword arguments of ``inspect_cluster`` or ``inspect_directory``.
 
     Raises ``ClientError`` or ``ToolError`` if an option or a client properties file is invalid.
@@ -309,10 +304,10 @@ def build_inputs(options: argparse.Namespace, program: str, *, leader_wait_s: fl
         if path is not None:
             inputs[name] = apply_connection_options(read_once(path, program, warn=print_message), options)
             inputs[f"{name}_file"] = str(path)
-    return inputs | describe_source(options) | {"leader_wait_s": leader_wait_s}
+    return inputs | _describe_source(options) | {"leader_wait_s": gate_terms.LEADER_WAIT_S}
 
 
-def describe_source(options: argparse.Namespace) -> dict[str, Any]:
+def _describe_source(options: argparse.Namespace) -> dict[str, Any]:
     """Return the keyword arguments of an inspection, except for the client settings.
 
     Raises ``ToolError`` if ``--static-voters`` is invalid.

@@ -37,8 +37,6 @@ class Goal:
     """Whether to plan the command for a lower ``release_version``."""
     config_rules: ConfigRules | None = None
     """The constraints that config validation applies when metadata.version changes."""
-    explicit_updates: tuple[Update, ...] | None = None
-    """The levels to finalize instead of the levels of ``release_version``."""
     predicts_kafka: bool = False
     """Whether the verdict only predicts that ``upgrade --release-version`` succeeds now and every node survives it."""
     restart_all: bool = False
@@ -60,7 +58,7 @@ class Goal:
         object.__setattr__(self, "restarted", frozenset(self.restarted))
         if type(self.batch_size) is not int or self.batch_size < 1:
             raise GoalError(f"batch_size: expected a positive integer, not {self.batch_size!r}")
-        if self.release_version is not None and self.explicit_updates is None:
+        if self.release_version is not None:
             _validate_version(self.release_version)
         if self.client_evidence is not None and self.client_evidence.release != self.release:
             raise GoalError(f"client_evidence: it was read for Kafka {self.client_evidence.release}, not the target")
@@ -72,9 +70,6 @@ class Goal:
     @cached_property
     def updates(self) -> tuple[Update, ...]:
         """All feature levels of the target, including the levels that a plan leaves out."""
-        if self.explicit_updates is not None:
-            return self.explicit_updates
-
         levels = {}
         if self.release_version is not None:
             levels = upgrade_levels(self.release_version)
@@ -92,11 +87,8 @@ class Goal:
 
     @cached_property
     def release(self) -> str | None:
-        """The release that introduced the target level, or the latest known release if the level is unknown."""
-        if self.level is None:
-            return None
-        version = known_metadata_versions().get(self.level)
-        return RELEASES[-1] if version is None else version.release
+        """The release that introduced the target level, or ``None`` if the goal has no target."""
+        return None if self.level is None else known_metadata_versions()[self.level].release
 
 
 def _validate_version(release_version: str) -> None:

@@ -379,5 +379,4 @@ class Situation:
         cluster_id = self.facts.cluster_id
         if isinstance(cluster_id, Unknown) or not cluster_id:
             return self.facts.connection
-        # Existing scripts pass the commands of explain-upgrade to Kafka's own tools, which reject the pinning option.
-        return self.facts.connection.pin(cluster_id, every_command=not self.goal.predicts_kafka)
+        return self.facts.connection.pin(cluster_id)

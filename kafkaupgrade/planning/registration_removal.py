@@ -19,9 +19,8 @@ class RegistrationRemoval:
     A controller may need two steps, since a low metadata.version can only mark its registration.
     """
 
-    def __init__(self, simulation: Simulation, *, includes_manual_steps: bool) -> None:
+    def __init__(self, simulation: Simulation) -> None:
         self._simulation = simulation
-        self._includes_manual_steps = includes_manual_steps
         self._decommissioned_ids: list[int] = []
         """The controllers whose registrations are only marked as decommissioned, and remain to be deleted."""
 
@@ -47,7 +46,7 @@ class RegistrationRemoval:
 
         kept_ids = set(gone_ids).difference(removable_ids)
         unexplained_ids = sorted(kept_ids - explained_ids)
-        if unexplained_ids and self._includes_manual_steps:
+        if unexplained_ids:
             yield decision_steps.plan_decision_on_kept_brokers(self._situation, unexplained_ids)
 
     def decommission_controllers(self) -> Iterator[Step]:

@@ -19,7 +19,7 @@ from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.checks.config_hazards import find_all_hazards
 from kafkaupgrade.checks.finalization import select_downgrades, select_updates
-from kafkaupgrade.checks.findings import Finding, Severity
+from kafkaupgrade.checks.findings import Finding
 from kafkaupgrade.checks.rules.min_isr import compare_min_isr
 from kafkaupgrade.checks.rules.partitions import find_departed_brokers, find_only_copies, no_only_copy_is_given_up
 from kafkaupgrade.checks.rules.quorum import list_displaced_voters
@@ -49,12 +49,9 @@ _NO_MIGRATION = 0
 """The migration state of a cluster that is not migrating from ZooKeeper."""
 
 
-def plan_steps(situation: Situation, present_findings: Sequence[Finding], *, commands_only: bool = False) -> list[Step]:
-    """Plan the steps to the goal, given the findings about the present cluster.
-
-    With ``commands_only``, manual steps are left out, and each command is judged by its result without them.
-    """
-    planner = _Planner(situation, commands_only=commands_only)
+def plan_steps(situation: Situation, present_findings: Sequence[Finding]) -> list[Step]:
+    """Plan the steps to the goal, given the findings about the present cluster."""
+    planner = _Planner(situation)
     steps = collect_until_unknown(partial(planner.iter_steps, present_findings), decision_steps.plan_early_end)
     steps = _warn_of_missing_access(situation, steps)
     if situation.is_strimzi:
@@ -86,9 +83,8 @@ class _Planner:
     the earlier steps, so the generators must be consumed in order.
     """
 
-    def __init__(self, situation: Situation, *, commands_only: bool) -> None:
+    def __init__(self, situation: Situation) -> None:
         self._simulation = Simulation(situation)
-        self._includes_manual_steps = not commands_only
         self._connection = situation.connection
         self._ids_in_decisions: set[int] = set()
         """The nodes that the decisions at the beginning of the plan name."""
@@ -102,8 +98,6 @@ class _Planner:
     def iter_steps(self, present_findings: Sequence[Finding]) -> Iterator[Step]:
         """Yield all steps of the plan in order. Raises ``UnknownFactError`` at a step that needs an unknown fact."""
         decisions = [finding for finding in present_findings if finding.needs_operator]
-        if not self._includes_manual_steps:
-            decisions = [finding for finding in decisions if finding.severity is Severity.BLOCKER]
         for finding in decisions:
             self._ids_in_decisions.update(finding.node_ids)
             yield decision_steps.plan_decision(finding)
@@ -120,13 +114,12 @@ class _Planner:
             yield from self._upgrade()
 
     def _downgrade(self) -> Iterator[Step]:
-        if self._includes_manual_steps:
-            yield from self._restart(restart_steps.plan_starts(self._situation))
+        yield from self._restart(restart_steps.plan_starts(self._situation))
         if select_downgrades(self._situation):
             yield self._change_levels(feature_steps.plan_downgrade(self._situation))
 
     def _upgrade(self) -> Iterator[Step]:
-        if self._includes_manual_steps and needs_migration(self._situation):
+        if needs_migration(self._situation):
             migration_step = restart_steps.plan_unfinished_migration(self._situation)
             if migration_step is not None:
                 yield migration_step
@@ -134,17 +127,16 @@ class _Planner:
 
         yield from self._remove_gone_voters()
         yield from self._fix_dynamic_configs()
-        if self._includes_manual_steps and self._is_below_minimum_level:
+        if self._is_below_minimum_level:
             # Raising the level cannot be undone, so its gate tolerates no defect.
             yield from self._restore_redundancy()
         yield from self._raise_to_minimum_level()
 
-        if self._includes_manual_steps:
-            yield from self._repair_voters()
-            yield from self._choose_static_configs()
-            yield from self._restart_nodes()
+        yield from self._repair_voters()
+        yield from self._choose_static_configs()
+        yield from self._restart_nodes()
 
-        removal = RegistrationRemoval(self._simulation, includes_manual_steps=self._includes_manual_steps)
+        removal = RegistrationRemoval(self._simulation)
         yield from removal.unregister_brokers(self._ids_in_decisions)
         yield from removal.decommission_controllers()
         yield from self._finalize()
@@ -178,8 +170,6 @@ class _Planner:
             if hazard.fix and not hazard.finding.static:
                 reasons.setdefault(hazard.finding.resource, f"{capitalize(hazard.finding.reason)}.")
                 fixes.setdefault(hazard.finding.resource, {}).update(hazard.fix)
-        if not self._includes_manual_steps:
-            fixes = {resource: fix for resource, fix in fixes.items() if remedies.fits_command_line(fix)}
         if not fixes:
             return
 
@@ -331,8 +321,6 @@ class _Planner:
 
     def _require_health(self, step: Step, release: str | None = None) -> Step:
         """Let a step depend on a healthy cluster, in which all nodes run this release or a later one."""
-        if not self._includes_manual_steps:
-            return step
         return replace(step, health=self._simulation.gates.format_before_irreversible_step(release))
 
     def _change_levels(self, step: Step) -> Step:

@@ -146,8 +146,8 @@ def _make_clock(on_event: Listener, console: Console, progress: RunProgress) -> 
 def _validate(goal: Goal, options: RunOptions) -> None:
     if goal.release_version is None and not goal.restart_all:
         raise RolloutError("apply needs --release-version or --restart-all")
-    if goal.downgrade or goal.predicts_kafka or goal.explicit_updates is not None:
-        raise RolloutError("apply takes no goal with downgrade, predicts_kafka or explicit_updates")
+    if goal.downgrade or goal.predicts_kafka:
+        raise RolloutError("apply takes no goal with downgrade or predicts_kafka")
     if options.max_nodes is not None and (type(options.max_nodes) is not int or options.max_nodes < 1):
         raise RolloutError(f"max_nodes: expected a positive integer, not {options.max_nodes!r}")
     durations = {"wait_s": options.wait_s, "stable_for_s": options.stable_for_s, "max_time_s": options.max_time_s or 0}

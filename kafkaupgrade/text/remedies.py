@@ -13,7 +13,7 @@ from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.quorum import QuorumState, Voter
-from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID, format_as_fallback, format_option
+from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID, format_option
 from kafkaproto.tools.kafka.config_syntax import CONFIG_NAME, can_carry_value, format_assignment
 from kafkaproto.uuids import uuid_to_text
 
@@ -33,26 +33,9 @@ class Connection(NamedTuple):
     broker_options: tuple[str, ...] = ()
     """The options for commands that work only at brokers."""
 
-    def pin(self, cluster_id: str, *, every_command: bool) -> Connection:
-        """Return a connection whose commands fail at a cluster with another id.
-
-        Only ``kafka-upgrade`` gets that check, unless ``every_command`` is set.
-        """
-        pinned = self._replace(planner_options=_add_expected_cluster_id(self.planner_options, cluster_id))
-        if not every_command:
-            return pinned
-        return pinned._replace(
-            options=_add_expected_cluster_id(self.options, cluster_id),
-            controller_options=_add_expected_cluster_id(self.controller_options, cluster_id),
-            broker_options=_add_expected_cluster_id(self.broker_options, cluster_id),
-        )
-
-    def as_fallback(self) -> Connection:
-        """Return the connection in a form that a script can override by inserting its own bootstrap option."""
-        return self._replace(
-            options=format_as_fallback(self.options),
-            controller_options=format_as_fallback(self.controller_options),
-        )
+    def pin(self, cluster_id: str) -> Connection:
+        """Return a connection whose commands fail at a cluster with another id."""
+        return Connection(*(_add_expected_cluster_id(options, cluster_id) for options in self))
 
 
 _NO_OPTIONS = Connection()

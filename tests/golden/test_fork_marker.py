@@ -71,7 +71,7 @@ def test_dump_log_shows_the_marker(directory):
 
 @pytest.mark.parametrize("behaviour", ["patched", "vanilla"])
 def test_planner_reports_the_controller_as_decommissioned(directory, behaviour):
-    line = f"explain-upgrade --from {directory} --behaviour {behaviour} --release-version 4.2 --format json"
+    line = f"kafka-upgrade check --from {directory} --behaviour {behaviour} --release-version 4.2 --format json"
     code, out, _ = run_line(line)
     assert code == 0
     states = {node["nodeId"]: node["state"] for node in json.loads(out)["nodes"]}

@@ -14,7 +14,10 @@ import pytest
 
 from mockcontroller import running
 from tests.golden.reported_clusters import extract_clusters, run_json
-from tests.unit.command.explain_upgrade_runs import BLOCKED, NOT_BLOCKED
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
+    BLOCKED,
+    PASSED,
+)
 
 LEVEL_3_8 = 20
 
@@ -26,10 +29,10 @@ def clusters(tmp_path_factory):
 
 def test_lower_target_is_blocked_without_the_downgrade_option(clusters):
     source = f"--from {clusters / 'cluster-3.9'} --release-version 3.8"
-    code, report = run_json(f"explain-upgrade {source} --plan")
+    code, report = run_json(f"kafka-upgrade plan {source}")
     assert code == BLOCKED
-    assert {step["command"] for step in report["plan"] + report["steps"]} == {None}
-    assert "a downgrade, which Kafka allows" in report["blockers"][0]
+    assert {step["command"] for step in report["plan"]} == {None}
+    assert any("a downgrade, which Kafka allows" in blocker for blocker in report["blockers"])
 
 
 def test_downgrade_option_plans_the_lower_target(clusters):
@@ -39,21 +42,20 @@ def test_downgrade_option_plans_the_lower_target(clusters):
 
 
 def test_older_binaries_need_a_snapshot_from_after_the_downgrade(clusters):
-    code, report = run_json(f"explain-upgrade --from {clusters / 'downgraded'} --release-version 3.7")
-    assert code == NOT_BLOCKED
+    code, report = run_json(f"kafka-upgrade check --from {clusters / 'downgraded'} --release-version 3.7")
+    assert code == PASSED
     assert "Kafka 3.7 cannot start until each node has its own snapshot" in report["warnings"][0]
 
 
 def test_snapshot_after_the_downgrade_clears_the_warning(clusters, tmp_path):
     with running(from_=clusters / "downgraded", data_dir=tmp_path, release="3.9") as mock:
         mock.snapshot()
-    _, report = run_json(f"explain-upgrade --from {tmp_path} --release-version 3.7")
+    _, report = run_json(f"kafka-upgrade check --from {tmp_path} --release-version 3.7")
     assert report["warnings"] == []
 
 
-@pytest.mark.parametrize("command", ["explain-upgrade --plan", "kafka-upgrade plan"])
-def test_record_that_kafka_cannot_replay_blocks_and_ends_the_plan(clusters, command):
-    code, report = run_json(f"{command} --from {clusters / 'wrong-epoch'} --release-version 4.4")
+def test_record_that_kafka_cannot_replay_blocks_and_ends_the_plan(clusters):
+    code, report = run_json(f"kafka-upgrade plan --from {clusters / 'wrong-epoch'} --release-version 4.4")
     assert code == BLOCKED
     assert [step["done"] for step in report["plan"]] == [False]
     assert "offset 282: it changes broker 1 with epoch 44" in report["obstacles"][0]["reason"]

@@ -15,7 +15,10 @@ import sys
 import pytest
 
 from tests.golden.reported_clusters import NODE, extract_clusters, run_json
-from tests.unit.command.explain_upgrade_runs import BLOCKED, NOT_BLOCKED
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
+    BLOCKED,
+    PASSED,
+)
 
 CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 """The id of ``cluster-3.9``."""
@@ -36,10 +39,14 @@ def plan_upgrade(clusters, tmp_path):
         path.write_text(text)
         file_argument = path if node_id is None else f"{node_id}={path}"
         source = f"--from {clusters / 'cluster-3.9'} --server-properties {file_argument}"
-        _, report = run_json(f"explain-upgrade {source} --release-version 4.4 --plan")
+        _, report = run_json(f"kafka-upgrade plan {source} --release-version 4.4")
         return report
 
     return write_and_plan
+
+
+def list_rejected_configs(report):
+    return [obstacle["config"]["name"] for obstacle in report["obstacles"] if obstacle["config"]]
 
 
 def test_complete_file_makes_the_report_complete(plan_upgrade):
@@ -50,7 +57,7 @@ def test_environment_file_is_checked_like_properties(plan_upgrade):
     """Kafka 4.4 requires at least one replica fetcher."""
     text = "KAFKA_NODE_ID=1\nKAFKA_MIN_INSYNC_REPLICAS=2\nKAFKA_NUM_REPLICA_FETCHERS=0\n"
     report = plan_upgrade(text, file_name="node.env")
-    assert report["obstacles"][0]["config"]["name"] == "num.replica.fetchers"
+    assert list_rejected_configs(report) == ["num.replica.fetchers"]
     assert report["plan"][0]["restarts"][0]["properties"] == {"num.replica.fetchers": "1"}
 
 
@@ -74,7 +81,7 @@ def test_input_that_was_not_understood_is_not_checked(plan_upgrade, text):
 def test_file_used_for_another_node_blocks(plan_upgrade):
     other_node = NODE.replace("node.id=1", "node.id=7")
     report = plan_upgrade(other_node, file_name="node.txt", node_id=1)
-    assert "has node id 7, but is used for node 1" in report["blockers"][0]
+    assert "has node id 7, but is used for node 1" in "\n".join(report["blockers"])
 
 
 def test_file_of_an_unknown_node_is_not_checked(plan_upgrade):
@@ -87,7 +94,7 @@ def test_log_directory_of_another_cluster_blocks(plan_upgrade, clusters, tmp_pat
     directory = shutil.copytree(clusters / "cluster-3.9", tmp_path / "data")
     (directory / "meta.properties").write_text(f"version=1\nnode.id=1\ncluster.id={OTHER_CLUSTER_ID}\n")
     report = plan_upgrade(f"{NODE}log.dirs={directory}")
-    assert f"has cluster id {OTHER_CLUSTER_ID} for node 1, not {CLUSTER_ID}" in report["blockers"][0]
+    assert f"has cluster id {OTHER_CLUSTER_ID} for node 1, not {CLUSTER_ID}" in "\n".join(report["blockers"])
 
 
 def test_unregistered_id_in_a_files_voter_list_blocks(plan_upgrade):
@@ -98,14 +105,14 @@ def test_unregistered_id_in_a_files_voter_list_blocks(plan_upgrade):
 
 def test_trailing_comma_is_removed_before_the_restart(plan_upgrade):
     report = plan_upgrade(NODE.replace("22121", "22121,"))
-    assert report["obstacles"][0]["config"]["name"] == "listeners"
+    assert list_rejected_configs(report) == ["listeners"]
     assert report["plan"][0]["restarts"][0]["properties"]["listeners"].endswith(":22121")
 
 
 @pytest.mark.parametrize("line", ["num.io.threads=many", "auto.create.topics.enable=yes", "log.retention.ms="])
 def test_value_of_another_type_blocks(plan_upgrade, line):
     report = plan_upgrade(NODE + line)
-    assert report["obstacles"][0]["config"]["name"] == line.partition("=")[0]
+    assert list_rejected_configs(report) == [line.partition("=")[0]]
 
 
 @pytest.fixture
@@ -120,14 +127,14 @@ def wildcard_voter_source(clusters, tmp_path):
 
 
 def test_wildcard_voter_is_accepted_on_its_current_release(wildcard_voter_source):
-    code, _ = run_json(f"explain-upgrade {wildcard_voter_source} --release-version 3.7")
-    assert code == NOT_BLOCKED
+    code, _ = run_json(f"kafka-upgrade check {wildcard_voter_source} --release-version 3.7")
+    assert code == PASSED
 
 
 def test_wildcard_voter_must_be_corrected_before_any_restart(wildcard_voter_source):
-    code, report = run_json(f"explain-upgrade {wildcard_voter_source} --release-version 4.4 --plan")
+    code, report = run_json(f"kafka-upgrade plan {wildcard_voter_source} --release-version 4.4")
     assert code == BLOCKED
-    assert report["obstacles"][0]["config"]["name"] == "controller.quorum.voters"
+    assert list_rejected_configs(report) == ["controller.quorum.voters"]
     assert [step["done"] for step in report["plan"]] == [False]
 
 

@@ -19,7 +19,11 @@ import pytest
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
 from tests.archives import extract_archive
-from tests.unit.command.explain_upgrade_runs import BLOCKED, explain, explain_as_json
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
+    BLOCKED,
+    check,
+    plan_as_json,
+)
 
 LEVEL_3_9 = 21
 
@@ -35,15 +39,15 @@ def clusters(tmp_path_factory):
     return root
 
 
-def test_stale_registrations_block_and_reregistering_is_advised(clusters, capsys):
-    assert explain(clusters / "stale-on-3.9", version="3.9") == BLOCKED
-    out = capsys.readouterr().out
+def test_stale_registrations_block_and_reregistering_is_advised(clusters):
+    code, out, _ = check(clusters / "stale-on-3.9", version="3.9")
+    assert code == BLOCKED
     assert "Controllers 4, 5 support only metadata.version 1 (3.0-IV1) to 19 (3.7-IV4)" in out
     assert "--controller-id 5 --reregister" in out
 
 
-def test_static_quorum_stays_static(clusters, capsys):
-    report = explain_as_json(capsys, clusters / "static-stays-static", version="3.9")
+def test_static_quorum_stays_static(clusters):
+    report = plan_as_json(clusters / "static-stays-static", version="3.9")
     (step,) = report["plan"]
     assert step["updates"] == [{"feature": "metadata.version", "level": LEVEL_3_9}]
     assert "Keep controller.quorum.voters" in report["warnings"][0]
@@ -62,20 +66,20 @@ def get_instruction(step):
         ("unfinished-migration", "3.9", "migration", "remove:\nzookeeper.metadata.migration.enable"),
     ],
 )
-def test_hazard_is_the_first_obstacle_and_is_removed_during_preparation(clusters, capsys, name, version, cause, action):
-    report = explain_as_json(capsys, clusters / name, version=version)
-    assert report["obstacles"][0]["cause"] == cause
+def test_hazard_is_an_obstacle_and_is_removed_during_preparation(clusters, name, version, cause, action):
+    report = plan_as_json(clusters / name, version=version)
+    assert cause in [obstacle["cause"] for obstacle in report["obstacles"]]
     (remedy,) = [step for step in report["plan"] if action in get_instruction(step)]
     assert remedy["phase"] == "prepare"
     assert all(step["done"] for step in report["plan"]), "a step would fail"
 
 
-def test_vendors_record_is_skipped_without_its_definition(clusters, capsys):
-    (note,) = explain_as_json(capsys, clusters / "vendor-record", version="3.9")["notChecked"]
+def test_vendors_record_is_skipped_without_its_definition(clusters):
+    (note,) = plan_as_json(clusters / "vendor-record", version="3.9")["notChecked"]
     assert "skipped 1 record: no metadata record has the key 516" in note
 
 
-def test_vendors_record_is_decoded_with_its_definition(clusters, capsys, tmp_path):
+def test_vendors_record_is_decoded_with_its_definition(clusters, tmp_path):
     entry_fields = [{"name": name, "type": "string", "versions": "0+"} for name in ("Key", "Value")]
     definition = {
         "apiKey": 516,
@@ -86,7 +90,7 @@ def test_vendors_record_is_decoded_with_its_definition(clusters, capsys, tmp_pat
         "fields": [{"name": "Entries", "type": "[]Entry", "versions": "0+", "fields": entry_fields}],
     }
     (tmp_path / "VendorRecord.json").write_text(json.dumps(definition))
-    report = explain_as_json(capsys, clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")
+    report = plan_as_json(clusters / "vendor-record", "--schemas", str(tmp_path), version="3.9")
     (note,) = report["notChecked"]
     assert "VendorRecord was decoded" in note
 

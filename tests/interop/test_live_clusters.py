@@ -1,4 +1,4 @@
-"""Tests ``explain-upgrade`` and ``--from-controller``, which read a running real cluster over the network.
+"""Tests ``kafka-upgrade`` and ``--from-controller``, which read a running real cluster over the network.
 
 Covers N6 of docs/dev/requirements.md. `make long NAME=live-test` runs these tests with older releases too.
 """
@@ -15,9 +15,12 @@ import pytest
 
 from kafkaproto.client.remote_log import read_cluster
 from kafkaproto.protocol.releases import registered_features, release_of
+from kafkaproto.tools.kafka import kafka_features
+from kafkaupgrade.commands.kafka_upgrade import main
 from mockcontroller import running
-from mockcontroller.command.main import main
+from tests.plan_texts import unwrap
 from tests.releases import NEWEST, NEWEST_RELEASE
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import BLOCKED, INCOMPLETE, PASSED
 from tests.unit.tools.in_process import run
 
 from .feature_requests import STALE, register
@@ -26,23 +29,16 @@ from .real_kafka import RealController, wait_until
 RELEASES = os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()
 FREQUENT_SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": "100"}
 
-# The exit codes of explain-upgrade.
-NOT_BLOCKED = 0
-BLOCKED = 1
-INCOMPLETE = 2
 
-
-def explain_upgrade(*options, target):
+def plan_upgrade(*options, target):
     """Return the exit code and the JSON report for an upgrade to the target release."""
-    result = run(main, "explain-upgrade", *options, "--release-version", target, "--format", "json")
+    result = run(main, "plan", *options, "--release-version", target, "--format", "json")
     return result.code, json.loads(result.out)
 
 
-def explain_live_upgrade(controller, *options):
-    """Explain the upgrade of a running controller's features to the levels of its own release."""
-    return explain_upgrade(
-        "--bootstrap-controller", controller.bootstrap, *options, target=release_of(controller.version)
-    )
+def plan_live_upgrade(controller):
+    """Plan the upgrade of a running controller's features to the levels of its own release."""
+    return plan_upgrade("--bootstrap-controller", controller.bootstrap, target=release_of(controller.version))
 
 
 def strip_roles(report):
@@ -63,7 +59,7 @@ def check_directory_copy_agrees(controller, live_report, *, copy):
     def copy_and_compare():
         shutil.rmtree(copy, ignore_errors=True)
         shutil.copytree(controller.data_folder, copy)
-        _, report = explain_upgrade("--from", copy, target=release_of(controller.version))
+        _, report = plan_upgrade("--from", copy, target=release_of(controller.version))
         return strip_roles(report) == strip_roles(live_report)
 
     wait_until(copy_and_compare, "the registration is on the disk")
@@ -77,11 +73,11 @@ def check_kafkas_tool_is_blocked(controller):
 
 
 def check_planned_command_succeeds(controller):
-    code, report = explain_live_upgrade(controller, "--plan")
-    assert code == NOT_BLOCKED
+    code, report = plan_live_upgrade(controller)
+    assert code == PASSED
     (step,) = report["plan"]
     _tool, *arguments = shlex.split(step["command"])
-    assert controller.tools.features(*arguments).returncode == 0
+    assert run(kafka_features.main, *arguments).code == 0
 
 
 @contextmanager
@@ -121,7 +117,7 @@ def test_reading_a_snapshot_leaves_no_trace(controller):
 
 def test_upgrade_is_reported_as_blocked_until_the_stale_registration_supports_it(controller, tmp_path):
     with leaving_no_trace(controller):
-        code, report = explain_live_upgrade(controller)
+        code, report = plan_live_upgrade(controller)
     assert code == BLOCKED
     check_only_the_stale_registration_blocks(report)
     check_directory_copy_agrees(controller, report, copy=tmp_path / "copy")
@@ -134,25 +130,21 @@ def test_upgrade_is_reported_as_blocked_until_the_stale_registration_supports_it
 def test_running_old_observer_is_reported_as_an_obstacle(make_real_controller):
     leader = make_real_controller(NEWEST, metadata_version="3.9")
     observer = make_real_controller("4.2.1", node_id=leader.node_id + 1, join=leader)
-    _, report = explain_live_upgrade(leader)
+    _, report = plan_live_upgrade(leader)
     obstacles = {(obstacle["nodeId"], obstacle["role"]) for obstacle in report["obstacles"]}
     assert obstacles == {(observer.node_id, "observer")}
 
 
 def test_report_through_a_broker_matches_report_through_a_controller(real_cluster):
-    _, by_broker = explain_upgrade("--bootstrap-server", real_cluster.broker.bootstrap, target=NEWEST_RELEASE)
-    _, by_controller = explain_upgrade(
-        "--bootstrap-controller", real_cluster.controller.bootstrap, target=NEWEST_RELEASE
-    )
+    _, by_broker = plan_upgrade("--bootstrap-server", real_cluster.broker.bootstrap, target=NEWEST_RELEASE)
+    _, by_controller = plan_upgrade("--bootstrap-controller", real_cluster.controller.bootstrap, target=NEWEST_RELEASE)
     assert strip_roles(by_broker) == strip_roles(by_controller)
     assert by_broker["nodes"] == by_controller["nodes"]
 
 
-def test_missing_permission_is_reported_in_one_line(make_real_controller):
+def test_missing_permission_gives_an_incomplete_report(make_real_controller):
     authorizer = "org.apache.kafka.metadata.authorizer.StandardAuthorizer"
     real = make_real_controller(properties={"authorizer.class.name": authorizer})
-    result = run(main, "explain-upgrade", "--bootstrap-controller", real.bootstrap, "--release-version", NEWEST_RELEASE)
+    result = run(main, "check", "--bootstrap-controller", real.bootstrap, "--release-version", NEWEST_RELEASE)
     assert result.code == INCOMPLETE
-    assert "the check is incomplete" in result.out
-    assert result.err.count("\n") == 1
-    assert "needs the permission CLUSTER_ACTION on the cluster" in result.err
+    assert "needs the permission CLUSTER_ACTION on the cluster" in unwrap(result.out)

@@ -1,6 +1,6 @@
 """Unblocks an upgrade through port-forwards, on real mTLS controllers whose names resolve only inside their own JVMs.
 
-As in the README, the operator runs ``explain-upgrade``, and then the commands of its plan. They decommission the
+As in the README, the operator runs ``kafka-upgrade plan``, and then the commands of its plan. They decommission the
 stale controller, check the cluster's health, and finalize the metadata.version.
 """
 
@@ -150,8 +150,8 @@ def forward_ports(deployment, nodes):
 
 
 def plan_blocked_upgrade(connection_options):
-    """Run ``explain-upgrade``, and return the command lines of its plan."""
-    report = run_command(f"mock-controller explain-upgrade {connection_options} --release-version 3.9 --plan")
+    """Run ``kafka-upgrade plan``, and return the command lines of its steps."""
+    report = run_command(f"kafka-upgrade plan {connection_options} --release-version 3.9")
     assert report.returncode == 1, report.stderr
     assert f"Cluster ID: {CLUSTER_ID}" in report.stdout
     _, _, steps = report.stdout.partition("\nSteps\n")

@@ -1,4 +1,4 @@
-"""Tests ``explain-upgrade`` on the data directory of a real controller.
+"""Tests ``kafka-upgrade check`` on the data directory of a real controller.
 
 Covers F2 and C5 of docs/dev/requirements.md.
 """
@@ -31,19 +31,19 @@ def operator(kafka_tools: GetKafkaTools) -> Operator:
     return Operator(kafka_tools)
 
 
-class Explanation(NamedTuple):
-    """The exit code and the JSON output of ``explain-upgrade``."""
+class Check(NamedTuple):
+    """The exit code and the JSON output of ``kafka-upgrade check``."""
 
     exit_code: int
     report: dict[str, Any]
 
 
-def _explain(directory: Path, target: str, *options: str) -> Explanation:
-    command = [sys.executable, "-m", "mockcontroller", "explain-upgrade", "--from", str(directory), "--format", "json"]
+def _check(directory: Path, target: str, *options: str) -> Check:
+    command = [Path(sys.executable).with_name("kafka-upgrade"), "check", "--from", str(directory), "--format", "json"]
     result = subprocess.run(
         [*command, "--release-version", target, *options], capture_output=True, text=True, timeout=60, check=False
     )
-    return Explanation(result.returncode, json.loads(result.stdout))
+    return Check(result.returncode, json.loads(result.stdout))
 
 
 @pytest.fixture
@@ -60,7 +60,7 @@ def real(make_real_controller: Callable[..., RealController]) -> RealController:
 
 
 def check_report_lists_both_stale_controllers(real: RealController) -> None:
-    code, report = _explain(real.data_folder, "4.2")
+    code, report = _check(real.data_folder, "4.2")
     assert code == 1
     assert report["blocked"] is True
     obstacles = {(obstacle["feature"], obstacle["nodeId"]) for obstacle in report["obstacles"]}
@@ -86,7 +86,7 @@ def test_f2_report_and_rehearsal_agree_with_the_real_controller(real: RealContro
 
     for controller_id in (STALE, SECOND_STALE_ID):
         register(real, controller_id, RANGES_4_4)
-    wait_until(lambda: _explain(real.data_folder, "4.2").exit_code == 0, "the later registrations are on the disk")
+    wait_until(lambda: not _check(real.data_folder, "4.2").report["blocked"], "the later registrations are on the disk")
     assert operator.upgrade(real, "4.2").succeeded
 
 
@@ -102,8 +102,8 @@ def test_c5_report_lists_invalid_configs_without_secrets_until_its_remedies_dele
         assert operator.configure(real, "--entity-default", "--add-config", f"{name}={value}").returncode == 0
 
     def list_obstacles():
-        code, report = _explain(real.data_folder, "4.4-IV0", *constraints)
-        assert code == int(report["blocked"])
+        code, report = _check(real.data_folder, "4.4-IV0", *constraints)
+        assert (code == 1) == report["blocked"]
         assert "canary" not in json.dumps(report)
         return report["obstacles"]
 
@@ -111,7 +111,7 @@ def test_c5_report_lists_invalid_configs_without_secrets_until_its_remedies_dele
     obstacles = list_obstacles()
     configs = [(obstacle["config"]["name"], obstacle["config"]["value"]) for obstacle in obstacles]
     assert configs == [("log.cleaner.threads", "abc"), ("num.io.threads", "4")]
-    assert not _explain(real.data_folder, "4.4-IV0").report["blocked"]
+    assert not _check(real.data_folder, "4.4-IV0").report["blocked"]
 
     for obstacle in obstacles:
         _, _, command = obstacle["remedy"].partition("--alter --entity-type brokers ")

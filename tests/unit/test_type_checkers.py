@@ -41,9 +41,7 @@ from kafkaproto import Message, Response, SchemaSet
 from kafkaproto.client import AclBinding, AclOperation, ClientError, NewTopic, TopicDescription
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.messages import MetadataRequest, MetadataResponse
-from kafkaupgrade import Assessment, Event
-from mockcontroller.planner import Goal, inspect_cluster, plan_upgrade
-from mockcontroller.rollout import apply_plan
+from kafkaupgrade import Assessment, Event, Goal, apply_plan, inspect_cluster, plan_upgrade
 
 
 def upgrade(address: str) -> None:

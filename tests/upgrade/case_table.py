@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from .upgrade import DYNAMIC_QUORUM, upgrade
 
-# The causes that ``explain-upgrade`` reports for brokers and controllers that are too old for the target.
+# The causes that the prediction reports for brokers and controllers that are too old for the target.
 OLD_NODE_CAUSES = ("broker", "controller")
 
 
@@ -18,7 +18,7 @@ class UpgradeCase:
     Attributes:
         build: Sets up an empty cluster. It may return a function that checks the report of the executed plan.
         target: The release to upgrade to.
-        causes: The kinds of blockers that ``explain-upgrade`` must find.
+        causes: The kinds of blockers that the prediction must find.
         omitted_features: The features that the plan must leave out.
         convert_quorum: Whether to request a dynamic quorum too.
         avoidable_outage: Whether the plan may have unsafe steps.

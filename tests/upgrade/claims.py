@@ -10,22 +10,27 @@ from functools import partial
 
 import pytest
 
+from kafkaproto.config.limits import list_limit_changes
 from kafkaproto.kraft.controller_rules import release_changes as changes
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
-from mockcontroller.released.bounds import BOUNDS
 from tests.interop.real_kafka import NodeFailedError
 from tests.interop.secured import format_jaas_config
 
 from .data_loss import check_provider_allowlist, check_unclean_election
 from .levels import LEVEL_3_3_IV2, LEVEL_3_9_IV0
 from .node import BOOTSTRAP_SERVERS, COMBINED, CONTROLLER, STALE_ID, VOTERS
-from .planner import check_with_binaries, explain
+from .planner import check_with_binaries, predict
 from .upgrade import STARTUP_CAUSES
 
 NODE_ID = 1
 """The node that has the hazard."""
 _TOPIC_BOUND = "segment.bytes"
-_SERVER_BOUNDS = [name for name in BOUNDS if name != _TOPIC_BOUND]
+_SERVER_BOUNDS = (
+    "log.segment.bytes",
+    "remote.log.manager.copier.thread.pool.size",
+    "remote.log.manager.expiration.thread.pool.size",
+    "num.replica.fetchers",
+)
 _LEGACY_POOL_SIZE = "-1"
 """The size of a remote log thread pool that only releases before 4.0 accept."""
 _VALIDATOR = "org.apache.kafka.common.security.oauthbearer.{package}OAuthBearerValidatorCallbackHandler"
@@ -44,7 +49,7 @@ def _restart_expecting_predicted_failure(cluster, release, log_text):
 
 
 def _check_planner_blocks(cluster, release):
-    causes = {obstacle["cause"] for obstacle in explain(cluster, release)["obstacles"]}
+    causes = {obstacle["cause"] for obstacle in predict(cluster, release)["obstacles"]}
     assert causes & STARTUP_CAUSES
 
 
@@ -54,24 +59,24 @@ def _restart_expecting_failure(cluster, release, log_text):
     assert log_text in cluster.nodes[NODE_ID].log()
 
 
-def _choose_value_below_minimum(name):
+def _find_raised_minimum(config_type, name):
+    """Return the last release that raised the config's minimum, and a value that only earlier releases accept."""
+    release, limits = list_limit_changes(config_type)[name][-1]
     if name.endswith(".thread.pool.size"):
-        return _LEGACY_POOL_SIZE
-    return str(BOUNDS[name].lowest - 1)
+        return release, _LEGACY_POOL_SIZE
+    return release, str(int(limits["min"]) - 1)
 
 
 def check_server_bound(name, cluster):
     """A server property below its new minimum prevents the start on the release that raised the minimum."""
-    release = BOUNDS[name].release
-    value = _choose_value_below_minimum(name)
+    release, value = _find_raised_minimum("broker", name)
     cluster.boot(_get_previous_release(release), {NODE_ID: COMBINED}, settings={NODE_ID: {name: value}})
     _restart_expecting_predicted_failure(cluster, release, log_text=f"Invalid value {value} for configuration {name}")
 
 
 def check_topic_bound(name, cluster):
     """A topic config below its new minimum prevents the start on the release that raised the minimum."""
-    release = BOUNDS[name].release
-    value = _choose_value_below_minimum(name)
+    release, value = _find_raised_minimum("topic", name)
     cluster.boot(_get_previous_release(release), {NODE_ID: COMBINED})
     cluster.topics.create("orders", {name: value})
     _restart_expecting_predicted_failure(cluster, release, log_text=f"Invalid value {value} for configuration {name}")
@@ -117,7 +122,7 @@ def check_missing_metadata_version(cluster):
     node.prepare()
     cluster.restart(NODE_ID, release="4.2")
     cluster.add_stale_registration(STALE_ID, release="4.0")
-    report = explain(cluster, target="4.2")
+    report = predict(cluster, target="4.2")
     assert report["verdict"].startswith("Upgrade from 25 (4.0-IV3) to 29 (4.2-IV1): blocked by 1 ")
     assert "the log has no metadata.version" in report["notChecked"][0]
 
@@ -151,7 +156,7 @@ def check_oauth_class(cluster):
 def check_oauth_url(cluster):
     """A JWKS URL that no JVM option allows causes a warning, and prevents the start on 4.0."""
     _boot_with_oauth(cluster, "3.9", allow_url=False)
-    assert any("allowed.urls" in warning for warning in explain(cluster, target="4.0")["warnings"])
+    assert any("allowed.urls" in warning for warning in predict(cluster, target="4.0")["warnings"])
     _restart_expecting_failure(cluster, "4.0", log_text="allowed.urls")
 
 

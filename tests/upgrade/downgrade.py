@@ -10,7 +10,7 @@ import json
 from .case_table import format_row
 from .levels import LEVEL_3_8_IV0, LEVEL_3_9_IV0
 from .node import BROKER, CONTROLLER, SNAPSHOT_BYTES
-from .planner import explain, request_plan
+from .planner import request_plan
 from .upgrade import under_load
 
 _FREQUENT_SNAPSHOTS = {SNAPSHOT_BYTES: "1024"}
@@ -40,9 +40,9 @@ def rollback(cluster):
 
 def _check_downgrade_needs_its_option(cluster):
     """Check that a plan without ``--downgrade`` is blocked, and has no command."""
-    for report in (explain(cluster, target="3.8"), request_plan(cluster, target="3.8")):
-        assert report["blocked"]
-        assert not any(step["command"] for step in report["plan"])
+    report = request_plan(cluster, target="3.8")
+    assert report["blocked"]
+    assert not any(step["command"] for step in report["plan"])
 
 
 def _replace_snapshots(cluster, executor):

@@ -17,7 +17,7 @@ from tests.interop.real_kafka import reserve_port
 from .case_table import OLD_NODE_CAUSES, CaseTable
 from .levels import LEVEL_3_9_IV0
 from .node import BROKER, CONTROLLER, STALE_ID, VERSIONS, VOTERS
-from .planner import explain
+from .planner import predict
 from .polling import eventually
 
 MIGRATION_CASES = CaseTable()
@@ -88,11 +88,11 @@ def _migrate_metadata(cluster, controller, cluster_id):
 
 
 def _check_plan_only_moves_broker_to_kraft(cluster, broker):
-    (step,) = explain(cluster, target="4.4")["plan"]
+    (step,) = predict(cluster, target="4.4")["plan"]
     assert f"move broker {broker.node_id} to KRaft mode" in step["about"]
 
 
 def _check_migration_blocks_upgrade(cluster):
     """Check that Kafka and the planner both give the migration as the reason."""
     assert "migration" in cluster.shell.upgrade_metadata_version(LEVEL_3_9_IV0).stdout
-    assert [obstacle["cause"] for obstacle in explain(cluster, target="3.9")["obstacles"]] == ["migration"]
+    assert [obstacle["cause"] for obstacle in predict(cluster, target="3.9")["obstacles"]] == ["migration"]

@@ -5,6 +5,10 @@ from __future__ import annotations
 import json
 import re
 import shlex
+from dataclasses import replace
+
+from kafkaupgrade import plan_upgrade, render_json
+from kafkaupgrade.commands import kafka_upgrade, upgrade_options
 
 # The exit codes of the planner's commands.
 PASSED = 0
@@ -70,13 +74,15 @@ def check_downgrade_claims(cluster, step):
         assert not step["wayBack"], "the step is called reversible"
 
 
-def explain(cluster, target, *options):
-    """The JSON of ``explain-upgrade --plan``."""
-    arguments = ["--release-version", target, *options, "--plan", "--format", "json"]
-    result = run_planner(cluster, "mock-controller explain-upgrade", *arguments)
-    assert result.stdout, result.stderr
-    report = json.loads(result.stdout)
-    assert result.returncode == (BLOCKED if report["blocked"] else PASSED)
+def predict(cluster, target, *options):
+    """The JSON of a plan whose verdict only predicts Kafka's ``upgrade --release-version``, as on the live page."""
+    arguments = ["plan", "--release-version", target, *add_connection(cluster, options)]
+    parsed = kafka_upgrade.build_parser().parse_args(arguments)
+    inputs = upgrade_options.build_inputs(parsed, kafka_upgrade.PROGRAM)
+    facts = upgrade_options.inspect_source(parsed.source, inputs, kafka_upgrade.PROGRAM)
+    goal = replace(upgrade_options.build_goal(parsed), predicts_kafka=True)
+    report = render_json(plan_upgrade(facts, goal))
+    cluster.log(f"prediction for {shlex.join(arguments)}\n{json.dumps(report)}")
     return report
 
 

@@ -20,7 +20,7 @@ from .admin_case import ordinary_admin
 from .case_table import CaseTable
 from .network import format_host_name
 from .node import BROKER, COMBINED, CONTROLLER, STALE_ID
-from .planner import explain, request_plan, request_report
+from .planner import request_plan, request_report
 from .security import (
     AUTHORIZER,
     allow_on_cluster,
@@ -80,8 +80,8 @@ def separate_credentials(cluster):
 def _check_reports_without_controller_access(cluster, broker_config_file):
     """Check that the reports are incomplete, but still name the stale controller that blocks the upgrade."""
     broker_alone = ["--bootstrap-server", cluster.broker_addresses, "--command-config", broker_config_file]
-    for report in (request_plan(cluster, "3.9", *broker_alone), explain(cluster, "3.9", *broker_alone)):
-        assert report["blocked"] is True
-        assert report["complete"] is False
-        assert f"controller {STALE_ID}" in json.dumps(report).lower()
+    report = request_plan(cluster, "3.9", *broker_alone)
+    assert report["blocked"] is True
+    assert report["complete"] is False
+    assert f"controller {STALE_ID}" in json.dumps(report).lower()
     assert request_report(cluster, "check", *broker_alone)["outcome"] == "incomplete"

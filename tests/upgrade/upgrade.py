@@ -12,7 +12,7 @@ from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from .execution import Executor
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR
 from .outages import OutageObserver
-from .planner import check_with_binaries, explain, request_plan
+from .planner import check_with_binaries, predict, request_plan
 from .polling import eventually
 from .traffic import Traffic
 
@@ -30,7 +30,7 @@ def upgrade(cluster, target, *, causes=None, omitted_features=(), avoidable_outa
     Args:
         cluster: The running cluster.
         target: The release to upgrade to.
-        causes: The kinds of blockers that ``explain-upgrade`` must find, or ``None`` to accept any.
+        causes: The kinds of blockers that the prediction must find, or ``None`` to accept any.
         omitted_features: The features that the plan must leave disabled.
         avoidable_outage: Whether the plan may have unsafe steps.
         manually: Whether to use the plan's own commands in place of ``apply``.
@@ -90,11 +90,11 @@ def _check_min_isr_is_unchanged(cluster, earlier_values):
 
 
 def _check_prediction(cluster, target, causes):
-    """Compare ``explain-upgrade`` with Kafka's dry run."""
+    """Compare the planner's prediction with Kafka's dry run."""
     if any(is_since(node.release, KRAFT_VERSION_UPGRADE) for node in cluster.list_running(CONTROLLER)):
         # Such a leader rejects kraft.version=1 until every voter has reported the range that it supports.
         cluster.probe.wait_for_voters()
-    report = explain(cluster, target, *cluster.plan_options)
+    report = predict(cluster, target, *cluster.plan_options)
     if causes is not None:
         assert {obstacle["cause"] for obstacle in report["obstacles"]} == set(causes), report["obstacles"]
     dry_run = cluster.shell.run_features(f"upgrade --release-version {target} --dry-run")

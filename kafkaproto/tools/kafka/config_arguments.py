@@ -105,7 +105,7 @@ def build_parser() -> ToolParser:
     parser = _Parser(prog=TOOL, description="Shows and changes configs, logger levels, quotas and SCRAM credentials.")
     # This becomes the action of every option that names no other.
     parser.register("action", None, _StoreOnce)
-    add_bootstrap(parser, short_names=False, fallback=True)
+    add_bootstrap(parser, short_names=False)
     parser.add_argument("--command-config", metavar="FILE", help="client properties file")
 
     action = parser.add_mutually_exclusive_group(required=True)

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import ToolParser, int32
-from kafkaproto.tools.connection_options import add_bootstrap, add_command_config, apply_fallback
+from kafkaproto.tools.connection_options import add_bootstrap, add_command_config
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
@@ -82,7 +82,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    apply_fallback(parser, arguments)
     command: _Command = arguments.command
 
     async def run() -> int:
@@ -105,7 +104,7 @@ def build_parser() -> ToolParser:
 
     def add_command(name: str, command: _Command, summary: str, epilog: str | None = None) -> ToolParser:
         subparser: ToolParser = commands.add_parser(name, help=summary, description=summary, epilog=epilog)
-        add_bootstrap(subparser, fallback=True)
+        add_bootstrap(subparser)
         add_command_config(subparser, deprecated=True)
         subparser.set_defaults(command=command)
         return subparser

@@ -11,7 +11,6 @@ import sys
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.tools.connection_options import apply_fallback
 from kafkaproto.tools.kafka.config_arguments import (
     BROKERS,
     GROUPS,
@@ -38,7 +37,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    apply_fallback(parser, arguments)
     entities = select_entities(parser, arguments)
     # If users and clients are combined, the first type is the one that the confirmation names.
     entity_type, entity = next(iter(entities.items()))

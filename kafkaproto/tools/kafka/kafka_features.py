@@ -13,7 +13,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
-from kafkaproto.tools.connection_options import add_bootstrap, apply_fallback
+from kafkaproto.tools.connection_options import add_bootstrap
 from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
@@ -51,7 +51,8 @@ def main(argv: Sequence[str] | None = None) -> int:
     if is_offline_command:
         return run_tool(TOOL, lambda: _run_offline(arguments))
 
-    apply_fallback(parser, arguments)
+    if arguments.bootstrap_server is None and arguments.bootstrap_controller is None:
+        parser.error("one of the arguments --bootstrap-server --bootstrap-controller is required")
     command: Callable[[FeaturesAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
 
     async def run() -> int:
@@ -80,7 +81,8 @@ def build_parser() -> ToolParser:
     parser = HelpfulToolParser(
         prog=TOOL, description="Shows the features of a cluster, and changes their finalized levels."
     )
-    add_bootstrap(parser, short_names=False, fallback=True)
+    # The offline subcommands need no cluster.
+    add_bootstrap(parser, short_names=False, required=False)
     parser.add_argument("--command-config", metavar="FILE", help="client properties file")
     commands = parser.add_subparsers(metavar="COMMAND", required=True, dest="name")
 

@@ -12,7 +12,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
-from kafkaproto.tools.connection_options import add_bootstrap, apply_fallback
+from kafkaproto.tools.connection_options import add_bootstrap
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_config_warnings, run_tool
 
 if TYPE_CHECKING:
@@ -38,7 +38,6 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    apply_fallback(parser, arguments)
     command: Callable[[ControllerStatusAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
     check_arguments: Callable[[argparse.Namespace], None] = arguments.check_arguments
 
@@ -73,7 +72,7 @@ def build_parser() -> ToolParser:
     parser = HelpfulToolParser(
         prog=TOOL, description="Shows the quorum of a cluster's controllers, and changes its voters."
     )
-    add_bootstrap(parser, short_names=False, fallback=True)
+    add_bootstrap(parser, short_names=False)
     parser.add_argument(
         "--command-config",
         metavar="FILE",

@@ -27,9 +27,8 @@ if TYPE_CHECKING:
 _DESCRIPTION = f"""\
 Simulates the active KRaft controller of a Kafka cluster, for admin clients and real nodes.
 
-subcommands (each has its own --help):
-  explain-upgrade  report what blocks the upgrade of a real cluster, and plan it
-  serve            create clusters on demand over HTTP
+subcommand (with its own --help):
+  serve  create clusters on demand over HTTP
 
 examples:
   mock-controller --register 9990=4.0
@@ -56,10 +55,7 @@ controller registrations:
 """
 
 
-COMMANDS = {
-    "explain-upgrade": "mockcontroller.command.explain_upgrade",
-    "serve": "mockcontroller.command.serve",
-}
+COMMANDS = {"serve": "mockcontroller.command.serve"}
 """The subcommands and their modules."""
 
 
@@ -78,7 +74,7 @@ def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser."""
     parser = _Parser(
         prog=PROGRAM,
-        usage="%(prog)s [explain-upgrade | serve] [OPTIONS]",
+        usage="%(prog)s [serve] [OPTIONS]",
         description=_DESCRIPTION,
         allow_abbrev=False,
     )

@@ -14,11 +14,11 @@ from kafkaupgrade.facts.image_facts import build_facts
 from kafkaupgrade.facts.roles import Controller
 from kafkaupgrade.inspection.file_facts import add_listed_controllers
 from kafkaupgrade.rendering.headlines import describe_prediction
+from kafkaupgrade.rendering.json_report import list_obstacles_json, validate_target
 from kafkaupgrade.rendering.report import build_sections, iter_text_lines
 from kafkaupgrade.text.remedies import Connection
 from mockcontroller.decisions.configs.static_configs import list_static_configs
 from mockcontroller.handlers.update_features import build_feature_context
-from mockcontroller.released.prediction import list_overridable_obstacles
 
 if TYPE_CHECKING:
     from mockcontroller.embedded.json_views import UpgradeShape
@@ -65,7 +65,7 @@ class UpgradeView:
             "blocked": bool(assessment.blockers),
             "headline": describe_prediction(assessment),
             "lines": list(iter_text_lines(assessment)),
-            "obstacles": list_overridable_obstacles(assessment.situation),
+            "obstacles": list(list_obstacles_json(assessment, validate_target(assessment.situation))),
             "sections": [section.as_json() for section in build_sections(assessment)],
         }
 

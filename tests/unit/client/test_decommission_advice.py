@@ -34,5 +34,5 @@ def test_report_shows_the_age_of_a_silent_nodes_last_fetch():
         fetch_once(mock, replica_id=9)
         times = {"currentVoters": {"lastFetchTimestamp": 23_000}, "observers": {"lastFetchTimestamp": 1_000}}
         mock.fault("DescribeQuorum", times=None, edit={"topics": {"partitions": times}})
-        _, out, _ = run_line(f"explain-upgrade -C {mock.bootstrap} --release-version 4.4")
+        _, out, _ = run_line(f"kafka-upgrade check -C {mock.bootstrap} --release-version 4.4")
     assert "not fetching (last fetch 22 s ago)" in out

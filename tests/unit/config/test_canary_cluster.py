@@ -36,7 +36,7 @@ from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
-from mockcontroller.command import explain_upgrade
+from kafkaupgrade.commands import kafka_upgrade
 from tests.unit.command.process import MockProcess, ProcessResult
 from tests.unit.tools.in_process import run
 
@@ -269,11 +269,11 @@ def test_dump_log_shows_the_stored_secret_only_on_request(stopped_cluster):
     assert CANARY in dump.out
 
 
-def test_explain_upgrade_hides_the_secret_that_blocks_the_upgrade(stopped_cluster):
-    arguments = ["--from", str(stopped_cluster.log_directory), "--release-version", "4.4"]
+def test_planner_hides_the_secret_that_blocks_the_upgrade(stopped_cluster):
+    arguments = ["check", "--from", str(stopped_cluster.log_directory), "--release-version", "4.4"]
     arguments += ["--config-constraints", str(stopped_cluster.rules)]
     for report_format in ("text", "json"):
-        _run_and_check(explain_upgrade.main, [*arguments, "--format", report_format], exit_codes={1}, prints=[HIDDEN])
+        _run_and_check(kafka_upgrade.main, [*arguments, "--format", report_format], exit_codes={1}, prints=[HIDDEN])
 
 
 def test_mock_that_replays_the_log_hides_the_secret(stopped_cluster):

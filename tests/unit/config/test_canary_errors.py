@@ -17,8 +17,9 @@ import pytest
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect import kafkaproto_command as kafkaproto_tool
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
-from mockcontroller.command import explain_upgrade, mock_broker
+from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller.command import main as cli
+from mockcontroller.command import mock_broker
 from tests.unit.config.canary import (
     CANARY,
     SECRET_NAMES,
@@ -157,9 +158,9 @@ TOOL_ERRORS = [
     pytest.param(cli.main, ["--overide", _SECRET], id="controller: misspelled option"),
     pytest.param(cli.main, [_SECRET], id="controller: secret as command"),
     pytest.param(
-        explain_upgrade.main,
-        ["--from", "{files}", "--release-version", "4.4", "--override", _SECRET],
-        id="explain-upgrade: unknown option",
+        kafka_upgrade.main,
+        ["check", "--from", "{files}", "--release-version", "4.4", "--override", _SECRET],
+        id="kafka-upgrade: unknown option",
     ),
     # kafkaproto: wrong JSON and bytes, and data in the place of another argument
     pytest.param(

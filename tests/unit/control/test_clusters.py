@@ -17,6 +17,7 @@ from mockcontroller.control.clusters import Clusters
 from mockcontroller.control.routes import OPERATIONS, Operation
 from mockcontroller.node.plan import Plan
 from tests.unit.control.harness import ControlPortClient
+from tests.unit.tools.command_lines import run_line
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
 DEFAULT_NODE_ID = 3000
@@ -128,6 +129,22 @@ def test_upgrade_report_names_the_blocking_controller(port: ControlPortClient) -
     assert report["blocked"] is True
     assert report["obstacles"][0]["nodeId"] == 9990
     assert "--controller-id 9990 --reregister" in "".join(report["lines"])
+
+
+@pytest.mark.usefixtures("short_guard_waits")
+def test_remedy_of_the_upgrade_report_works_while_the_first_controller_is_down(port: ControlPortClient) -> None:
+    cluster = port.start_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", metadata_version="4.0", register=["9990=4.0"])
+    path = f"/clusters/{cluster['id']}"
+    assert port.request("POST", f"{path}/nodes/3001/elect").status == 200
+    assert port.request("POST", f"{path}/nodes/3000/kill").status == 200
+    remedy = port.request("GET", f"{path}/upgrade").body["obstacles"][0]["remedy"]
+    command, _, _ = remedy.removeprefix("if it is gone: ").partition(";")
+
+    code, _, err = run_line(command)
+
+    assert code == 0, err
+    assert cluster["cluster_id"] in command
+    assert port.request("GET", f"{path}/upgrade").body["obstacles"] == []
 
 
 def test_old_controller_does_not_block_an_upgrade_to_its_own_release(port: ControlPortClient) -> None:

@@ -4,7 +4,6 @@ import shlex
 
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum
 from kafkaupgrade.commands import kafka_upgrade
-from mockcontroller.command import explain_upgrade
 from tests.unit.tools.in_process import run
 
 MAINS = {
@@ -13,7 +12,6 @@ MAINS = {
     "kafka-features": kafka_features.main,
     "kafka-metadata-quorum": kafka_metadata_quorum.main,
     "kafka-upgrade": kafka_upgrade.main,
-    "explain-upgrade": explain_upgrade.main,
 }
 
 

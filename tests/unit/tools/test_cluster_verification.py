@@ -39,7 +39,7 @@ def test_leader_is_used_at_its_bootstrap_address_even_if_it_advertises_another_c
         ) as own_cluster,
     ):
         connection = f"--bootstrap-controller 127.0.0.1:{own_cluster.port}"
-        report = json.loads(run_line(f"explain-upgrade {connection} --release-version 3.9 --plan --format json").out)
+        report = json.loads(run_line(f"kafka-upgrade plan {connection} --release-version 3.9 --format json").out)
         assert report["clusterId"] == own_cluster.cluster_id
         decommission, finalization = report["plan"]
         assert run_line(decommission["command"]).code == 0
@@ -52,7 +52,7 @@ def test_leader_is_used_at_its_bootstrap_address_even_if_it_advertises_another_c
 def start_cluster_without_id():
     """Yield a cluster too old to report its id, and a command that reports on it through a follower."""
     with running_cluster(nodes="1=4.4,2=4.4", metadata_version=VERSION_WITHOUT_ID) as cluster:
-        yield cluster, f"explain-upgrade -C {cluster.node(FOLLOWER_ID).bootstrap} --release-version 4.4"
+        yield cluster, f"kafka-upgrade check -C {cluster.node(FOLLOWER_ID).bootstrap} --release-version 4.4"
 
 
 def test_report_is_unverified_if_the_cluster_does_not_report_its_id():
@@ -90,7 +90,7 @@ def test_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
         options = {"nodes": "11=4.4,12=4.4", "register": f"1=4.0@{stale.address}", "api_versions": "Fetch=4-16"}
         with running_cluster(**options) as cluster:
             cluster.fault("DescribeQuorum", error="NOT_LEADER_OR_FOLLOWER", times=3)
-            _, out, _ = run_line(f"explain-upgrade -C {cluster.node(12).bootstrap} --release-version 4.4")
+            _, out, _ = run_line(f"kafka-upgrade check -C {cluster.node(12).bootstrap} --release-version 4.4")
     assert f"Cluster ID: {cluster.cluster_id}" in out
     assert stale.connections == 0
 
@@ -98,7 +98,7 @@ def test_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
 def test_brokers_in_an_unverified_log_identify_its_cluster():
     old_options = CLUSTER | {"metadata_version": VERSION_WITHOUT_ID}
     with running_cluster(**old_options) as own_cluster, running_cluster(**old_options) as other_cluster:
-        command = f"explain-upgrade -C {own_cluster.node(FOLLOWER_ID).bootstrap} --release-version 3.9 --plan"
+        command = f"kafka-upgrade plan -C {own_cluster.node(FOLLOWER_ID).bootstrap} --release-version 3.9"
         assert f"Cluster ID: {own_cluster.cluster_id}" in run_line(command).out
         code, out, err = run_line(
             f"{command} --connect-to {own_cluster.active.bootstrap}={other_cluster.active.bootstrap}"
@@ -114,5 +114,5 @@ def test_plan_has_a_placeholder_instead_of_a_broker_address_of_another_cluster()
         running(**old_options) as other_cluster,
         running(**old_options, broker_advertise=other_cluster.bootstrap_server) as own_cluster,
     ):
-        _, out, _ = run_line(f"explain-upgrade -C {own_cluster.bootstrap} --release-version 3.9 --plan")
+        _, out, _ = run_line(f"kafka-upgrade plan -C {own_cluster.bootstrap} --release-version 3.9")
     assert "kafka-features --bootstrap-server HOST:PORT " in out

@@ -33,9 +33,9 @@ def script_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
     ("typed", "completed"),
     [
         ("mock-controller --lis", "--listen"),
-        ("mock-controller ex", "explain-upgrade"),
+        ("mock-controller se", "serve"),
         ("mock-controller serve --control-", "--control-token"),
-        ("mock-controller explain-upgrade --from scr", "script"),
+        ("kafka-upgrade check --from scr", "script"),
         ("mock-broker --bootstrap", "--bootstrap-controller"),
         ("real-kafka --data", "--data-dir"),
         ("kafka-cluster unregister-", "unregister-controller"),

@@ -1,10 +1,6 @@
-"""The connection options of the tools, and the commands that ``explain-upgrade`` generates with them.
+"""The connection options of the tools, and the commands that ``kafka-upgrade plan`` generates with them.
 
-``--connect-to ADVERTISED=LOCAL`` maps an address, and ``--expect-cluster-id`` rejects any other cluster. ``--fallback``
-makes the next option a default, so that a script can redirect a generated command (see
-docs/reference/explain-upgrade.md).
-
-A JSON report has commands in two lists: ``plan`` includes manual work, and ``steps`` has only the commands.
+``--connect-to ADVERTISED=LOCAL`` maps an address, and ``--expect-cluster-id`` rejects any other cluster.
 """
 
 import json
@@ -48,40 +44,12 @@ def rehearsal(copied_directory):
 @pytest.fixture
 def report(copied_directory):
     """The JSON report on the copy. Its commands have the original's address, and remove the stale controller."""
-    result = run_line(f"explain-upgrade --from {copied_directory} --release-version 4.4 --plan --format json")
+    result = run_line(f"kafka-upgrade plan --from {copied_directory} --release-version 4.4 --format json")
     return json.loads(result.out)
 
 
-def extract_remedy_command(obstacle):
-    """Return the command in a remedy, which has the form ``if it is gone: COMMAND; ...``."""
-    command, _, _ = obstacle["remedy"].removeprefix("if it is gone: ").partition(";")
-    return command
-
-
-def find_start_of_fallbacks(arguments):
-    return arguments.index("--fallback")
-
-
-def find_end_of_fallbacks(arguments):
-    last_index = max(index for index, argument in enumerate(arguments) if argument == "--fallback")
-    return last_index + len(["--fallback", "OPTION", "VALUE"])
-
-
-@pytest.mark.parametrize("find_position", [find_start_of_fallbacks, find_end_of_fallbacks])
-def test_inserted_address_overrides_that_of_a_step(original, rehearsal, report, find_position):
-    remedy_command = extract_remedy_command(report["obstacles"][0])
-    step_commands = [step["command"] for step in report["steps"]]
-    for command in (remedy_command, *step_commands):
-        arguments = command.split()
-        arguments.insert(find_position(arguments), f"--bootstrap-controller {rehearsal.bootstrap}")
-        assert run_line(" ".join(arguments)).code == 0
-    assert STALE_ID not in rehearsal.registrations
-    assert not original.received
-
-
-@pytest.mark.parametrize("list_name", ["steps", "plan"])
-def test_unchanged_command_goes_to_the_original_and_expects_its_cluster_id(original, rehearsal, report, list_name):
-    for step in report[list_name]:
+def test_unchanged_command_goes_to_the_original_and_expects_its_cluster_id(original, rehearsal, report):
+    for step in report["plan"]:
         assert original.cluster_id in step["command"]
         assert run_line(step["command"]).code == 0
     assert STALE_ID not in original.registrations
@@ -91,58 +59,22 @@ def test_unchanged_command_goes_to_the_original_and_expects_its_cluster_id(origi
 def test_script_can_replace_the_address_with_its_option(original, rehearsal, report):
     old_option = f"--bootstrap-controller {original.bootstrap}"
     new_option = f"--bootstrap-controller {rehearsal.bootstrap}"
-    assert report["steps"]
-    for step in report["steps"]:
+    assert report["plan"]
+    for step in report["plan"]:
         assert run_line(step["command"].replace(old_option, new_option)).code == 0
     assert not original.received
 
 
-def build_command_with_fallback_mapping(*, advertised, local):
-    return (
-        f"kafka-cluster cluster-id --fallback --bootstrap-controller {advertised.bootstrap} "
-        f"--fallback --connect-to {advertised.bootstrap}={local.bootstrap}"
-    )
-
-
-def test_fallback_mapping_survives_a_mapping_of_another_address():
-    with running() as advertised, running() as local:
-        command = build_command_with_fallback_mapping(advertised=advertised, local=local)
-        assert local.cluster_id in run_line(f"{command} --connect-to a.invalid:1=b.invalid:1").out
-
-
-def test_fallback_mapping_does_not_apply_to_an_explicit_address():
-    with running() as advertised, running() as local:
-        command = build_command_with_fallback_mapping(advertised=advertised, local=local)
-        assert advertised.cluster_id in run_line(f"{command} --bootstrap-controller {advertised.bootstrap}").out
-
-
-def test_explicit_address_discards_all_fallbacks_for_another_address(mock_controller):
-    result = run_line(
-        f"kafka-cluster cluster-id -C {mock_controller.bootstrap} --fallback --expect-cluster-id another "
-        "--fallback --bootstrap-server HOST:PORT --fallback --command-config missing"
-    )
-    assert result.code == 0
-
-
-def test_explicit_address_keeps_the_fallbacks_for_the_same_address(mock_controller):
-    result = run_line(
-        f"kafka-cluster cluster-id -C {mock_controller.bootstrap} --fallback --expect-cluster-id another "
-        f"--fallback --bootstrap-controller {mock_controller.bootstrap}"
-    )
-    assert "the expected cluster another" in result.err
-
-
-@pytest.mark.parametrize("list_name", ["steps", "plan"])
-def test_generated_commands_carry_the_mappings(list_name):
+def test_generated_commands_carry_the_mappings():
     with running(metadata_version="4.3", advertise="controller.invalid:9090") as mock:
         connection = f"-C controller.invalid:9090 --connect-to Controller.invalid:9090=127.0.0.1:{mock.port}"
-        report = json.loads(run_line(f"explain-upgrade {connection} --release-version 4.4 --plan --format json").out)
-        (step,) = report[list_name]
+        report = json.loads(run_line(f"kafka-upgrade plan {connection} --release-version 4.4 --format json").out)
+        (step,) = report["plan"]
         assert f"metadata.version was upgraded to {METADATA_LEVEL_OF_4_4}" in run_line(step["command"]).out
 
 
 @pytest.fixture
-def explain_copy(tmp_path):
+def plan_copy(tmp_path):
     """The command that plans an upgrade from files in which voter 1 is registered at 0.0.0.0."""
     with running(
         data_dir=tmp_path,
@@ -152,19 +84,19 @@ def explain_copy(tmp_path):
         register="1=4.4@0.0.0.0:9090",
     ):
         pass
-    return f"explain-upgrade --from {tmp_path} --release-version 4.4 --plan"
+    return f"kafka-upgrade plan --from {tmp_path} --release-version 4.4"
 
 
-def test_commands_for_a_copy_never_have_a_wildcard(explain_copy):
-    assert "0.0.0.0" not in run_line(explain_copy).out
+def test_commands_for_a_copy_never_have_a_wildcard(plan_copy):
+    assert "0.0.0.0" not in run_line(plan_copy).out
 
 
-def test_commands_for_a_copy_use_the_address_in_the_static_voters(explain_copy):
-    assert "kafka:9090" in run_line(f"{explain_copy} --static-voters 3000,1@kafka:9090").out
+def test_commands_for_a_copy_use_the_address_in_the_static_voters(plan_copy):
+    assert "kafka:9090" in run_line(f"{plan_copy} --static-voters 3000,1@kafka:9090").out
 
 
-def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
-    mismatch = run_line(f"{explain_copy} --expect-cluster-id another")
+def test_copy_with_an_unexpected_cluster_id_is_rejected(plan_copy):
+    mismatch = run_line(f"{plan_copy} --expect-cluster-id another")
     assert mismatch.code == NO_REPORT_EXIT_CODE
     assert mismatch.out == ""
 
@@ -176,7 +108,6 @@ def test_copy_with_an_unexpected_cluster_id_is_rejected(explain_copy):
         ("--connect-to a=b:1", "--connect-to: 'a' has no port"),
         ("--connect-to a:1=b:0", "the port must be a number from 1"),
         ("--connect-to a:1=b:1 --connect-to A:1=c:1", "A:1 is mapped to both b:1 and c:1"),
-        ("--fallback --id 1", "--fallback must be followed by"),
         ("--co missing.properties", "missing.properties: No such file"),
     ],
 )
@@ -184,3 +115,18 @@ def test_invalid_option_is_named(options, reason):
     code, _, err = run_line(f"kafka-features --bootstrap-controller 127.0.0.1:1 {options} describe")
     assert code == TOOL_FAILURE_EXIT_CODE
     assert reason in err
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "kafka-cluster cluster-id",
+        "kafka-configs --describe --entity-type topics",
+        "kafka-features describe",
+        "kafka-metadata-quorum describe --status",
+    ],
+)
+def test_missing_bootstrap_option_is_named(line):
+    code, _, err = run_line(line)
+    assert code == TOOL_FAILURE_EXIT_CODE
+    assert "one of the arguments --bootstrap-server" in err

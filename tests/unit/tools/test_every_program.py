@@ -77,7 +77,7 @@ def test_kafka_tool_is_also_a_subcommand_that_its_help_mentions(tool: str, capsy
         ("kafka-metadata-quorum --bootstrap-server x:1 remove-controller --controler-id 1", "mean --controller-id?"),
         ("kafka-configs --bootstrap-server x:1 --descrieb", "--descrieb (did you mean --describe?)"),
         ("kafka-storage info --confg x", "--confg (did you mean --config?)"),
-        ("mock-controller explain-upgrade --frm x --release-version 4.2", "--frm (did you mean --from?)"),
+        ("kafka-upgrade check --frm x --release-version 4.2", "--frm (did you mean --from?)"),
         ("every-fault --servce -- java", "--servce (did you mean --service?)"),
         ("mock-controller --listn x", "--listn (did you mean --listen?)"),
         ("mock-broker --bootstrap-contoller x:1", "(did you mean --bootstrap-controller?)"),
@@ -191,5 +191,9 @@ def test_closed_pipe_does_not_hide_an_error(python: list[str]) -> None:
 def test_closed_pipe_ends_an_upgrade_report_quietly(python: list[str], tmp_path: Path) -> None:
     with running(data_dir=tmp_path, metadata_version="3.9", register="9990=4.0"):
         pass
-    arguments = ["explain-upgrade", "--from", str(tmp_path), "--release-version", "4.2"]
-    assert run_with_closed_stdout(*python, "-m", "mockcontroller", *arguments) == (SIGPIPE_EXIT_CODE, "")
+    program = str(Path(sys.executable).with_name("kafka-upgrade"))
+    arguments = ["check", "--from", str(tmp_path), "--release-version", "4.2"]
+    assert run_with_closed_stdout(*python, program, *arguments) == (
+        SIGPIPE_EXIT_CODE,
+        "",
+    )

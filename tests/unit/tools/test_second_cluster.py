@@ -31,7 +31,7 @@ EXPECT_OTHER_ID = "--expect-cluster-id -vDxzVmcRsaTz33bUuRU6A"
 MARKER_EPOCH = 987654321
 TOOL_FAILURE_EXIT_CODE = 1
 COMMANDS = [
-    "explain-upgrade {connection} --release-version 4.4 --plan",
+    "kafka-upgrade plan {connection} --release-version 4.4",
     "kafka-upgrade ok-to-stop {connection} --node-id 3",
     "kafka-cluster cluster-id {connection}",
     "kafka-cluster list-endpoints {connection}",

@@ -27,7 +27,6 @@ COMMANDS = [
     "kafka-configs {} --describe --group readers",
     "kafka-configs {} --alter --topic orders --add-config retention.ms=1",
     "kafka-upgrade check {}",
-    "explain-upgrade {} --release-version 4.4",
 ]
 
 

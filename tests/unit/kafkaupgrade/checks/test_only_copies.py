@@ -5,16 +5,12 @@ from uuid import UUID
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.messages import PartitionRecord, TopicRecord
-from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade import check_cluster, render_json
-from kafkaupgrade.checks.blockers import UpgradeContext
 from kafkaupgrade.checks.rules.features import kafka_accepts_dry_run
 from kafkaupgrade.facts.cluster import DryRun, Gap
+from kafkaupgrade.facts.image_facts import build_facts
 from kafkaupgrade.facts.partitions import Partitions
-from mockcontroller.released.plans import plan_upgrade
-from mockcontroller.released.prediction import render_prediction_json
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, plan, stop, summarize
 from tests.unit.kafkaupgrade.situations import UNREADABLE, apply_rule, build_layout, change_broker, with_layout
 from tests.unit.kraft.controller_rules import contexts
@@ -81,7 +77,7 @@ def test_removed_broker_role_with_an_only_copy_is_protected():
     assert finding.advice.commands == ()
 
 
-def test_released_plan_upgrade_protects_only_the_broker_with_an_only_copy():
+def test_plan_of_an_image_protects_only_the_broker_with_an_only_copy():
     topic_id = UUID(int=2)
     image = contexts.build_image(
         contexts.build_broker(1, contexts.RANGES_4_0),
@@ -89,10 +85,9 @@ def test_released_plan_upgrade_protects_only_the_broker_with_an_only_copy():
         TopicRecord(name="orders", topic_id=topic_id),
         PartitionRecord(topic_id=topic_id, partition_id=0, replicas=[1], isr=[1], leader=-1),
     )
-    updates = [Update(METADATA_VERSION, LEVEL_4_2)]
-    context = UpgradeContext(voters=frozenset({contexts.ACTIVE}))
+    facts = build_facts(image, [contexts.ACTIVE], leader_id=contexts.ACTIVE)
 
-    report = str(plan_upgrade(contexts.build_context(image), updates, context).as_json())
+    report = str(render_json(plan(facts, version="4.2")))
 
     assert "--id 1" not in report
     assert "--id 2" in report
@@ -100,13 +95,10 @@ def test_released_plan_upgrade_protects_only_the_broker_with_an_only_copy():
 
 def test_gone_broker_is_unregistered_only_after_the_other_copy_has_started():
     facts = with_layout(stop(CLUSTER, 4, 5), replicas=(4, 5), isr=(), eligible=frozenset({4, 5}), has_leader=False)
-    assessment = plan(facts, version="4.2", gone={4}, predicts_kafka=True)
 
-    manual_plan = summarize(assessment)
-    commands_without_restarts = render_prediction_json(assessment)["steps"]
+    steps = summarize(plan(facts, version="4.2", gone={4}))
 
-    assert manual_plan.index("restart 5") < manual_plan.index("unregister")
-    assert "--id 4" not in str(commands_without_restarts)
+    assert steps.index("restart 5") < steps.index("unregister")
 
 
 @pytest.mark.parametrize(
@@ -136,13 +128,12 @@ def test_all_brokers_are_protected_if_one_topic_could_not_be_described():
 def test_plan_ends_before_unregistering_a_broker_if_one_topic_could_not_be_described():
     facts = replace(stop(CLUSTER, 4), gaps=(UNDESCRIBED_TOPIC,))
 
-    assessment = plan(facts, version="4.2", gone={4}, predicts_kafka=True)
+    assessment = plan(facts, version="4.2", gone={4})
 
     assert assessment.steps[-1].about.startswith(
         "The plan ends here, since it depends on the partitions of topic orders."
     )
     assert "--id 4" not in str(render_json(assessment))
-    assert "--id 4" not in str(render_prediction_json(assessment))
 
 
 def test_undescribed_topic_does_not_end_a_plan_without_gone_brokers():

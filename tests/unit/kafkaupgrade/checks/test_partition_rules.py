@@ -15,7 +15,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaupgrade import check_cluster, check_stop, render_json, render_text
+from kafkaupgrade import check_cluster, check_stop, render_json, render_markdown, render_text
 from kafkaupgrade.facts.partitions import Layout, Partitions
 from kafkaupgrade.planning.steps import Reassignment
 from tests.unit.kafkaupgrade.clusters import (
@@ -63,6 +63,7 @@ def test_gone_brokers_replicas_are_reassigned_before_the_restarts():
         ),
     }
     assert finalization.obstacles[0].node_id == 100
+    assert "STILL BLOCKED: broker 100" in render_markdown(assessment)
     assert "Offline now: partitions of topic lost." in render_text(assessment)
 
 

@@ -6,9 +6,8 @@ from dataclasses import replace
 import pytest
 
 from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
-from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
-from kafkaproto.protocol.releases import LAST_TESTED_PATCHES, METADATA_VERSION, release_number, release_of
+from kafkaproto.protocol.releases import LAST_TESTED_PATCHES, release_number, release_of
 from kafkaupgrade import render_text
 from kafkaupgrade.checks.patches import PATCH_DEFECTS, choose_patch
 from kafkaupgrade.checks.rules.patch_fixes import patch_has_known_fixes
@@ -100,9 +99,8 @@ def test_reason_names_only_the_patches_with_the_defect(target, ticket, patches):
 
 
 def test_defect_of_a_feature_counts_only_if_the_plan_enables_it():
-    level = build_situation(PLAIN, "4.3").goal.level
-    situation = build_situation(WITH_GROUPS, explicit_updates=(Update(METADATA_VERSION, level),))
-    assert choose_patch(situation, "4.3").minimum == "4.3.1"
+    assert choose_patch(build_situation(WITH_GROUPS, "4.3"), "4.3").minimum == "4.3.2"
+    assert choose_patch(build_situation(WITH_GROUPS, "3.9"), "4.3").minimum == "4.3.1"
 
 
 @pytest.mark.parametrize(

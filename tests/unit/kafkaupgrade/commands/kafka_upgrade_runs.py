@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+from pathlib import Path
 from typing import NamedTuple
 
 import trio
@@ -12,9 +13,11 @@ from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse, CreateTop
 from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaupgrade.commands import kafka_upgrade
 from kafkaupgrade.inspection.live import ClusterInspector
 from mockcontroller import running_cluster
 from tests.unit.tools.command_lines import run_line
+from tests.unit.tools.in_process import run
 
 NODES = "1=4.2,2=4.2,3=4.2"
 ALLOW_BY_DEFAULT = {"authorizer": "standard", "allow_everyone_if_no_acl_found": True}
@@ -115,6 +118,26 @@ def run_json(line):
     code, out, err = run_line(f"kafka-upgrade {line} --format json")
     assert out, err
     return JsonResult(code, json.loads(out))
+
+
+def run_on(command, source, *options, version="4.2"):
+    """Run ``check`` or ``plan`` on a directory, or on the controllers at an address."""
+    source_option = "--from" if isinstance(source, Path) else "--bootstrap-controller"
+    return run(kafka_upgrade.main, command, source_option, source, "--release-version", version, *options)
+
+
+def check(source, *options, version="4.2"):
+    """Run ``check`` as `run_on` does, and return its exit code, stdout and stderr."""
+    return run_on("check", source, *options, version=version)
+
+
+def plan_as_json(source, *options, version="4.2"):
+    """Run ``plan`` as `run_on` does, check that its exit code agrees with its JSON report, and return the report."""
+    code, out, err = run_on("plan", source, "--format", "json", *options, version=version)
+    assert out, err
+    report = json.loads(out)
+    assert code == {"passed": PASSED, "blocked": BLOCKED, "incomplete": INCOMPLETE}[report["outcome"]]
+    return report
 
 
 def list_updates(mock):

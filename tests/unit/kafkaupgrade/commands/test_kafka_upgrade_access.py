@@ -11,7 +11,6 @@ from tests.compatibility.commands import reserve_address
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     ALLOW_BY_DEFAULT,
     BLOCKED,
-    ERROR,
     INCOMPLETE,
     PASSED,
     deny_log,
@@ -57,16 +56,16 @@ def check_only_dry_runs_were_sent(mock):
 
 
 @pytest.mark.parametrize(
-    ("stale_ids", "expected_plan_code", "expected_explain_code"),
+    ("stale_ids", "expected_code"),
     [
-        pytest.param([], INCOMPLETE, ERROR, id="accepted dry run is no proof"),
-        pytest.param([9990], BLOCKED, BLOCKED, id="rejected dry run blocks"),
+        pytest.param([], INCOMPLETE, id="accepted dry run is no proof"),
+        pytest.param([9990], BLOCKED, id="rejected dry run blocks"),
     ],
 )
 @pytest.mark.parametrize(
     "bootstrap", [use_broker_with_unreachable_controller, deny_log_and_use_broker, deny_log_and_use_controller]
 )
-def test_without_the_log_kafka_is_asked_in_a_dry_run(stale_ids, expected_plan_code, expected_explain_code, bootstrap):
+def test_without_the_log_kafka_is_asked_in_a_dry_run(stale_ids, expected_code, bootstrap):
     """``bootstrap`` makes the log inaccessible, and returns the tool's connection options."""
     options = {"release": "4.2", "metadata_version": "4.1", "behaviour": "vanilla", "broker_listen": "127.0.0.1:0"}
     stale = [f"{node_id}=4.1" for node_id in stale_ids]
@@ -74,10 +73,8 @@ def test_without_the_log_kafka_is_asked_in_a_dry_run(stale_ids, expected_plan_co
         source = bootstrap(mock, closed_address)
         record_count = len(mock.records)
         code, report = run_json(f"plan {source} --release-version 4.2")
-        explanation = run_line(f"explain-upgrade {source} --release-version 4.2")
 
-        assert code == expected_plan_code
-        assert explanation.code == expected_explain_code
+        assert code == expected_code
         assert report["complete"] is False
         assert len(mock.records) == record_count
         assert [obstacle["nodeId"] for obstacle in report["obstacles"]] == stale_ids

@@ -1,4 +1,4 @@
-"""Writes small metadata logs as input for ``mock-controller explain-upgrade``."""
+"""Writes small metadata logs as input for ``kafka-upgrade``."""
 
 from __future__ import annotations
 

@@ -15,9 +15,6 @@ import pytest
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.protocol.releases import (
     KRAFT_VERSION,
-    METADATA_VERSION,
-    RELEASES,
-    known_metadata_versions,
 )
 from kafkaupgrade.checks.rule_sets import validate_goal
 from kafkaupgrade.facts.goal import Goal, GoalError
@@ -76,8 +73,3 @@ def test_goal_keeps_its_own_copy_of_the_gone_ids():
     goal = Goal(gone=gone_ids)
     gone_ids.add(4)
     assert goal.gone == {3}
-
-
-def test_unknown_level_needs_the_latest_release():
-    update = Update(METADATA_VERSION, max(known_metadata_versions()) + 1)
-    assert Goal(explicit_updates=(update,)).release == RELEASES[-1]

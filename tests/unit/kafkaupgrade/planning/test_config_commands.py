@@ -15,9 +15,7 @@ from kafkaproto.messages import ConfigRecord
 from kafkaupgrade.text import remedies
 from kafkaupgrade.text.config_advice import advise_config_change
 from mockcontroller import running
-from mockcontroller.command import explain_upgrade
 from tests.unit.tools.command_lines import run_line
-from tests.unit.tools.in_process import run
 
 REPORTERS = "metric.reporters"
 
@@ -74,16 +72,6 @@ def test_value_that_no_command_line_carries_gets_a_manual_step(mock, corrected):
     line = f'"{REPORTERS}": {json.dumps(corrected)}'
     assert line in step["about"].splitlines()
     assert f" {line}\n" in print_plan(mock, "text")
-
-
-def test_commands_of_explain_upgrade_omit_the_manual_step(mock):
-    set_cluster_config(mock, REPORTERS, "a[0],")
-
-    result = run(explain_upgrade.main, "-C", mock.bootstrap, "--release-version=4.4", "--plan", "--format=json")
-
-    report = json.loads(result.out)
-    assert report["plan"][0]["kind"] == "operator"
-    assert [step["phase"] for step in report["steps"]] == ["finalize"]
 
 
 @pytest.mark.parametrize(

@@ -1,32 +1,28 @@
-"""Tests the upgrade plans that `UpgradeReport` and `plan_upgrade` derive from a metadata image.
+"""Tests the upgrade plans that `plan_upgrade` derives from a metadata image.
 
 The image is at 3.9-IV0, and the `ACTIVE` controller runs Kafka 4.4. Ids 1 and 2 are brokers. Enabling eligible leader
 replicas (ELR) replaces the brokers' min.insync.replicas by one cluster-wide value, so a plan must preserve theirs.
 """
 
-from dataclasses import replace
-
 import pytest
 
-from kafkaproto.kraft.controller_rules.behaviour import VANILLA
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
 from kafkaproto.protocol.releases import registered_features
-from kafkaproto.tools.kafka.feature_levels import upgrade_levels
-from kafkaupgrade.checks.blockers import UpgradeContext
-from mockcontroller.released.cluster import Upgrade
-from mockcontroller.released.plans import plan_upgrade
-from mockcontroller.released.report import UpgradeReport
+from kafkaupgrade import render_json, render_text
+from kafkaupgrade.facts.cluster import StaticConfig
+from kafkaupgrade.facts.image_facts import build_facts
 from tests.unit.handlers.config_requests import BROKER, TOPIC
+from tests.unit.kafkaupgrade.clusters import VOTERS, change_controller, format_voter_list, plan
 from tests.unit.kafkaupgrade.config_records import build_config
+from tests.unit.kafkaupgrade.situations import UNOBSERVABLE, change_quorum
 from tests.unit.kraft.controller_rules.contexts import (
     ACTIVE,
     ELR,
     RANGES_4_0,
     RANGES_4_4,
     build_broker,
-    build_context,
     build_controller,
     build_image,
 )
@@ -43,31 +39,30 @@ OUTDATED_NODES = (
 CLUSTER_DEFAULT = ""
 """The resource name of the defaults of all brokers."""
 
-LEVEL_3_8_IV0 = 20
-LEVEL_3_9_IV0 = 21
-LEVEL_4_0_IV0 = 22
-LEVEL_4_0_IV3 = 25
-LEVEL_4_1_IV0 = 26
+
+def describe_image(image, voters, static, properties):
+    """Return the facts of an image whose only running controllers are `ACTIVE` and `RUNNING_VOTER`."""
+    facts = change_quorum(build_facts(image, voters, leader_id=ACTIVE), has_leader=True)
+    facts = change_controller(facts, ACTIVE, ranges=RANGES_4_4)
+    for node_id in facts.controllers:
+        is_running = node_id in (ACTIVE, RUNNING_VOTER)
+        facts = change_controller(facts, node_id, running=is_running, caught_up=is_running)
+    files = {node_id: {VOTERS: format_voter_list(static)} for node_id in static} | properties
+    return facts.with_static_configs({node_id: StaticConfig(values, values) for node_id, values in files.items()})
 
 
-def plan_and_verify(*records, voters=(ACTIVE,), static=(), dynamic=True, version="4.4", **facts):
+def plan_and_verify(*records, voters=(ACTIVE,), static=(), dynamic=True, properties=None, version="4.4", **goal):
     """Plan the upgrade of an image with these records. Check that the image is unchanged and no step is blocked.
 
-    ``static`` has the ids in controller.quorum.voters. Other keywords are fields of `Upgrade`.
+    ``static`` has the ids in controller.quorum.voters, and ``properties`` the static configs by node id. Other keywords
+    are fields of `Goal`.
     """
     image = build_image(*records)
     if dynamic:
         image.quorum.set_kraft_version(KRaftVersionRecord(kraft_version=1))
         image.quorum.set_voters(VotersRecord(voters=[Voter(voter).entry() for voter in voters]))
     before = image.clone()
-    context = UpgradeContext(
-        frozenset(voters), VANILLA, is_connected=lambda node_id: node_id in (ACTIVE, RUNNING_VOTER)
-    )
-    updates = tuple(Update(*level) for level in upgrade_levels(version).items())
-    upgrade = Upgrade(
-        build_context(image, static_voters=static, patched=False), context, updates, version, leader_id=ACTIVE
-    )
-    report = UpgradeReport(replace(upgrade, **facts), plan=True)
+    report = plan(describe_image(image, voters, static, properties or {}), version, **goal)
     assert image == before
     assert not any(step.obstacles for step in report.steps)
     return report
@@ -89,9 +84,7 @@ def test_nodes_that_are_down_are_started_first_instead_of_being_removed():
 
 
 def test_nodes_that_are_declared_gone_are_removed():
-    report = plan_and_verify(
-        *OUTDATED_NODES, voters=(ACTIVE, RUNNING_VOTER, STOPPED_VOTER), gone=frozenset({1, STOPPED_VOTER})
-    )
+    report = plan_and_verify(*OUTDATED_NODES, voters=(ACTIVE, RUNNING_VOTER, STOPPED_VOTER), gone={1, STOPPED_VOTER})
     removal, restart, *commands = list_actions(report)
     assert restart == [RUNNING_VOTER]
     assert [command.split()[1] for command in (removal, *commands)] == [
@@ -112,17 +105,16 @@ def test_gone_voter_is_dropped_from_the_static_lists_and_is_not_decommissioned_w
         voters=ids,
         static=ids,
         dynamic=dynamic,
-        gone=frozenset({STOPPED_VOTER}),
+        gone={STOPPED_VOTER},
     )
     restarts = [restart for step in report.steps for restart in step.restarts]
     assert [(restart.node_id, restart.drop_voters) for restart in restarts] == [
         (RUNNING_VOTER, (STOPPED_VOTER,)),
         (ACTIVE, (STOPPED_VOTER,)),
     ]
-    commands = report.as_json()["steps"]
-    *_, finalization = commands
-    assert not finalization["done"]
-    assert not any("decommission" in step["command"] for step in commands)
+    last_restart = max(index for index, step in enumerate(report.steps) if step.restarts)
+    (decommissioning,) = [index for index, step in enumerate(report.steps) if "decommission" in (step.command or "")]
+    assert last_restart < decommissioning
 
 
 def build_min_isr_report(*, dynamic, static):
@@ -173,7 +165,7 @@ def test_brokers_common_minimum_is_pinned_before_elr_is_enabled(dynamic, static,
     [
         pytest.param({CLUSTER_DEFAULT: "2", "1": "3"}, {}, id="brokers differ"),
         pytest.param({}, {1: "2", ACTIVE: "2"}, id="unknown file"),
-        pytest.param({}, {1: None, 2: "1", ACTIVE: "1"}, id="unknown value"),
+        pytest.param({}, {1: UNOBSERVABLE, 2: "1", ACTIVE: "1"}, id="unknown value"),
     ],
 )
 def test_elr_is_left_out_without_a_common_minimum(dynamic, static):
@@ -195,7 +187,7 @@ def test_thousands_of_topics_take_few_steps(version, steps):
     topics = (build_config(TOPIC, f"t{number}", "segment.bytes", "100") for number in range(2000))
     report = plan_and_verify(build_broker(1, RANGES_3_9, fenced=False), *topics, version=version)
     assert len(report.steps) == steps
-    assert len(list(report.lines())) < 100, "the report must not have a line for each topic"
+    assert len(render_text(report).splitlines()) < 100, "the report must not have a line for each topic"
 
 
 def test_broker_that_registered_at_an_old_controller_restarts_again():
@@ -215,29 +207,23 @@ def test_static_hazards_are_fixed_with_the_restart_and_secrets_stay_hidden():
     values = {"num.replica.fetchers": "0", "delegation.token.master.key": "12345"}
     report = plan_and_verify(build_broker(1, RANGES_3_9, fenced=False), properties={1: values})
     assert report.steps[0].restarts[0].properties == {"num.replica.fetchers": "1"}
-    assert "use delegation.token.secret.key" in str(report.warnings)
-    assert "12345" not in str(report.as_json())
-
-
-def plan_from_3_9(*records, level):
-    context = UpgradeContext(frozenset({ACTIVE, RUNNING_VOTER}))
-    return plan_upgrade(build_context(build_image(*records)), [Update("metadata.version", level)], context)
+    assert "use delegation.token.secret.key" in str(render_json(report)["warnings"])
+    assert "12345" not in str(render_json(report))
 
 
 def test_present_level_needs_no_step():
-    assert plan_from_3_9(level=LEVEL_3_9_IV0).steps == ()
+    assert plan_and_verify(version="3.9").steps == ()
 
 
-def test_plan_names_the_step_after_which_a_downgrade_loses_metadata():
+@pytest.mark.parametrize(("version", "loses_metadata"), [("4.0-IV0", False), ("4.0-IV3", True)])
+def test_step_says_whether_its_level_can_be_downgraded(version, loses_metadata):
     """4.0-IV1 is the first level after 3.9-IV0 that changes the metadata format."""
-    assert plan_from_3_9(level=LEVEL_4_0_IV0).loses_metadata is None
-    assert plan_from_3_9(level=LEVEL_4_0_IV3).as_json()["losesMetadataFromStep"] == 1
+    (step,) = plan_and_verify(version=version).steps
+    assert any("cannot be downgraded" in effect for effect in step.as_json()["effects"]) == loses_metadata
 
 
 def test_upgrade_to_a_lower_level_is_blocked():
-    assert plan_from_3_9(level=LEVEL_3_8_IV0).steps[0].obstacles
-
-
-def test_outdated_voter_still_blocks_a_plan_of_only_commands():
-    plan = plan_from_3_9(build_controller(RUNNING_VOTER, RANGES_4_0), level=LEVEL_4_1_IV0)
-    assert f"STILL BLOCKED: controller {RUNNING_VOTER}" in "".join(plan.markdown())
+    facts = describe_image(build_image(), voters=(ACTIVE,), static=(), properties={})
+    report = plan(facts, "3.8")
+    assert report.blockers
+    assert not any(step.command for step in report.steps)

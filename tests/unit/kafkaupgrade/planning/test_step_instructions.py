@@ -137,15 +137,9 @@ def test_only_a_finalization_after_restarts_has_a_dry_run():
 
 
 def test_plan_pins_the_cluster_id_for_all_commands():
-    connection = build_situation(CLUSTER, predicts_kafka=False).connection
+    connection = build_situation(CLUSTER).connection
     assert CLUSTER_ID in connection.planner_options
     assert CLUSTER_ID in connection.options
-
-
-def test_prediction_pins_the_cluster_id_only_for_the_planner():
-    connection = build_situation(CLUSTER, predicts_kafka=True).connection
-    assert CLUSTER_ID in connection.planner_options
-    assert CLUSTER_ID not in connection.options
 
 
 @pytest.mark.parametrize(("voters", "accepts_outage"), [((1, 2), True), ((1, 2, 3), False)])

@@ -22,7 +22,7 @@ UPSTREAM_COMMON_OPTIONS = {
     "-c",
     "--config",
 }
-ADDED_CONNECTION_OPTIONS = {"--connect-to", "--expect-cluster-id", "--fallback"}
+ADDED_CONNECTION_OPTIONS = {"--connect-to", "--expect-cluster-id"}
 
 
 @pytest.mark.parametrize(
@@ -30,7 +30,7 @@ ADDED_CONNECTION_OPTIONS = {"--connect-to", "--expect-cluster-id", "--fallback"}
     [
         ([], "required: COMMAND"),
         (["nosuch"], "invalid choice: 'nosuch'"),
-        (["cluster-id"], "one of the arguments --bootstrap-server --bootstrap-controller is required"),
+        (["cluster-id"], "one of the arguments --bootstrap-server/-b --bootstrap-controller/-C is required"),
         (["cluster-id", "-b", "x:1", "-C", "x:1"], "not allowed with argument"),
         (["cluster-id", "-b", "x:1", "rest"], "unrecognized arguments: 1 argument"),
         (["cluster-id", "--bootstrap", "x:1"], "ambiguous option"),

@@ -1,4 +1,4 @@
-"""Tests the config audit of ``mock-controller explain-upgrade``.
+"""Tests the config audit of ``kafka-upgrade``.
 
 ``add_sample_configs`` writes four values that violate the constraints of level 31 (4.4-IV0):
 
@@ -7,6 +7,7 @@
 - ``SECRET_RULE`` rejects the dynamic password of broker 1, whose value is ``CANARY``.
 
 Broker 1 reports its static ``ssl.key.password`` without a value. Broker 2 reports no static configs.
+A report without blockers is incomplete, since it lacks the files of these brokers.
 
 Covers C5, C8, F2 of docs/dev/requirements.md.
 """
@@ -21,9 +22,17 @@ import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from tests.unit.command.explain_upgrade_runs import BLOCKED, NO_VERDICT, NOT_BLOCKED, Capture, explain
+from tests.plan_texts import unwrap
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import BROKER, CANARY, SET
+from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
+    BLOCKED,
+    ERROR,
+    INCOMPLETE,
+    PASSED,
+    check,
+    plan_as_json,
+)
 from tests.unit.kraft.log_reading.samples import fingerprint_files
 from tests.unit.storage.config_logs import (
     CONSTRAINTS_SOURCE,
@@ -62,16 +71,11 @@ def directory(tmp_path: Path, request: pytest.FixtureRequest) -> Path:
     return data_dir
 
 
-def test_report_lists_every_violation_with_its_remedy(
-    directory: Path, constraint_options: tuple[str, str], capsys: Capture
-) -> None:
-    assert explain(directory, *constraint_options, version="4.4-IV0") == BLOCKED
-    out, err = capsys.readouterr()
-    lines = out.replace(":\n", ": ").lower().splitlines()
+def test_report_lists_every_violation_with_its_remedy(directory: Path, constraint_options: tuple[str, str]) -> None:
+    code, out, err = check(directory, *constraint_options, version="4.4-IV0")
+    assert code == BLOCKED
     assert err == ""
-    _, _, summary = lines[0].partition(": ")
-    verdict, _, _ = summary.partition(";")
-    assert verdict == "blocked by 4 obstacles"
+    problems = [unwrap(problem).lower() for problem in re.split(r"\n +\d\. ", out)]
 
     static_violation, default_violation, topic_violation = VIOLATIONS
     for phrases in (
@@ -84,27 +88,27 @@ def test_report_lists_every_violation_with_its_remedy(
         (topic_violation, "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
         (f"broker 1, dynamic {PASSWORD_CONFIG}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD_CONFIG}"),
     ):
-        assert any(all(phrase in line for phrase in phrases) for line in lines), phrases
+        assert any(all(phrase in problem for phrase in phrases) for problem in problems), phrases
 
 
-def test_report_lists_unaudited_configs_and_shows_no_secret(directory, constraint_options, capsys):
-    assert explain(directory, *constraint_options, version="4.4-IV0") == BLOCKED
-    out = capsys.readouterr().out
-    assert f"  - {SECRETS_NOTE} 31\n  - {NO_CONFIGS_NOTE} 31\n" in out
+def test_report_lists_unaudited_configs_and_shows_no_secret(directory, constraint_options):
+    code, out, _ = check(directory, *constraint_options, version="4.4-IV0")
+    assert code == BLOCKED
+    assert f"- {SECRETS_NOTE} 31 - {NO_CONFIGS_NOTE} 31 " in unwrap(out)
     assert CANARY not in out
 
 
 def test_audit_changes_no_file(directory, constraint_options):
     before = fingerprint_files(directory)
-    assert explain(directory, *constraint_options, version="4.4-IV0") == BLOCKED
+    assert check(directory, *constraint_options, version="4.4-IV0").code == BLOCKED
     assert fingerprint_files(directory) == before
 
 
 def test_json_report_lists_violations_and_unaudited_brokers(
-    directory: Path, constraint_options: tuple[str, str], capsys: Capture
+    directory: Path, constraint_options: tuple[str, str]
 ) -> None:
-    assert explain(directory, *constraint_options, "--format", "json", version="4.4-IV0") == BLOCKED
-    out = capsys.readouterr().out
+    code, out, _ = check(directory, *constraint_options, "--format", "json", version="4.4-IV0")
+    assert code == BLOCKED
     report = json.loads(out)
     assert {obstacle["cause"] for obstacle in report["obstacles"]} == {"config"}
     configs = [obstacle["config"] for obstacle in report["obstacles"]]
@@ -121,34 +125,36 @@ def test_json_report_lists_violations_and_unaudited_brokers(
 
 
 @pytest.mark.parametrize("options", [(), ("--config-validation", "off")], ids=["by default", "explicitly"])
-def test_audit_is_skipped_when_validation_is_off(directory, options, capsys):
-    assert explain(directory, *options, version="4.4-IV0") == NOT_BLOCKED
-    assert NO_CONFIGS_NOTE not in capsys.readouterr().out
+def test_audit_is_skipped_when_validation_is_off(directory, options):
+    code, out, _ = check(directory, *options, version="4.4-IV0")
+    assert code == INCOMPLETE
+    assert NO_CONFIGS_NOTE not in unwrap(out)
 
 
-def test_audit_runs_when_validation_is_on(directory, capsys):
+def test_audit_runs_when_validation_is_on(directory):
     """Without constraints, validation applies Kafka's own rules, which these configs satisfy."""
-    assert explain(directory, "--config-validation", "on", version="4.4-IV0") == NOT_BLOCKED
-    assert NO_CONFIGS_NOTE in capsys.readouterr().out
+    code, out, _ = check(directory, "--config-validation", "on", version="4.4-IV0")
+    assert code == INCOMPLETE
+    assert NO_CONFIGS_NOTE in unwrap(out)
 
 
-def test_audit_is_skipped_when_the_level_stays_the_same(directory, constraint_options, capsys):
-    assert explain(directory, *constraint_options, version="4.3") == NOT_BLOCKED
-    assert NO_CONFIGS_NOTE not in capsys.readouterr().out
+def test_audit_is_skipped_when_the_level_stays_the_same(directory, constraint_options):
+    code, out, _ = check(directory, *constraint_options, version="4.3")
+    assert code == INCOMPLETE
+    assert NO_CONFIGS_NOTE not in unwrap(out)
 
 
-def test_validation_blocks_on_a_value_that_vanilla_kafka_accepted(tmp_path: Path, capsys: Capture) -> None:
+def test_validation_blocks_on_a_value_that_vanilla_kafka_accepted(tmp_path: Path) -> None:
     all_brokers = ""
     with running(data_dir=tmp_path / "data", metadata_version="4.3") as mock:
         assert alter(mock, BROKER, all_brokers, ("log.cleaner.threads", "abc", SET)) == ErrorCode.NONE
-    assert explain(tmp_path / "data", version="4.4-IV0") == NOT_BLOCKED
-    assert explain(tmp_path / "data", "--config-validation", "on", version="4.4-IV0") == BLOCKED
-    assert "log.cleaner.threads=abc: must be a whole number of 32 bits" in capsys.readouterr().out
+    assert check(tmp_path / "data", version="4.4-IV0").code == PASSED
+    code, out, _ = check(tmp_path / "data", "--config-validation", "on", version="4.4-IV0")
+    assert code == BLOCKED
+    assert "log.cleaner.threads=abc: must be a whole number of 32 bits" in unwrap(out)
 
 
-def test_config_obstacles_are_listed_after_node_obstacles(
-    tmp_path: Path, constraint_options: tuple[str, str], capsys: Capture
-) -> None:
+def test_config_obstacles_are_listed_after_node_obstacles(tmp_path: Path, constraint_options: tuple[str, str]) -> None:
     data_dir = tmp_path / "data"
     with running(
         data_dir=data_dir,
@@ -159,8 +165,7 @@ def test_config_obstacles_are_listed_after_node_obstacles(
         register=["9990=4.0"],
     ) as mock:
         add_sample_configs(mock)
-    assert explain(data_dir, *constraint_options, "--format", "json", version="4.4") == BLOCKED
-    obstacles = json.loads(capsys.readouterr().out)["obstacles"]
+    obstacles = plan_as_json(data_dir, *constraint_options, version="4.4")["obstacles"]
     causes = [obstacle["cause"] for obstacle in obstacles]
     first_config_index = causes.index("config")
     assert causes[first_config_index:] == ["config"] * VIOLATION_COUNT
@@ -168,17 +173,16 @@ def test_config_obstacles_are_listed_after_node_obstacles(
 
 
 def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
-    directory: Path, constraint_options: tuple[str, str], capsys: Capture, caplog: pytest.LogCaptureFixture
+    directory: Path, constraint_options: tuple[str, str], caplog: pytest.LogCaptureFixture
 ) -> None:
-    assert explain(directory, *constraint_options, "--format", "json", version="4.4-IV0") == BLOCKED
-    report = json.loads(capsys.readouterr().out)
+    report = plan_as_json(directory, *constraint_options, version="4.4-IV0")
     reasons = [(obstacle["reason"], obstacle["remedy"]) for obstacle in report["obstacles"]]
     _, rules_path = constraint_options
     with running(from_=directory, static_configs=True, config_constraints=rules_path) as mock:
         _, text = upgrade(mock, level=31, dry_run=True)
     assert len(reasons) == VIOLATION_COUNT
     for reason, remedy in reasons:
-        remedy_without_address = re.sub(r" --fallback --[a-z-]+[ =]\S+", "", remedy)
+        remedy_without_address = re.sub(r" --(bootstrap-controller|expect-cluster-id)[ =]\S+", "", remedy)
         # The copy has replaced the password, so the rule for it is not checked.
         assert (reason in text) is (remedy_without_address in text) is (PASSWORD_CONFIG not in reason)
     assert f"lacks the dynamic values of {PASSWORD_CONFIG}" in caplog.text
@@ -201,11 +205,9 @@ def test_dry_run_on_a_copy_gives_the_same_reasons_and_remedies(
         pytest.param(("--config-constraints", "."), "--config-constraints .: ", id="directory instead of a file"),
     ],
 )
-def test_invalid_options_are_reported_in_one_line(
-    tmp_path: Path, capsys: Capture, options: tuple[str, ...], message: str
-) -> None:
-    assert explain(tmp_path, *options) == NO_VERDICT
-    out, err = capsys.readouterr()
+def test_invalid_options_are_reported_in_one_line(tmp_path: Path, options: tuple[str, ...], message: str) -> None:
+    code, out, err = check(tmp_path, *options)
+    assert code == ERROR
     assert out == ""
     assert err.count("\n") == 1
     assert message in err
