@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.kraft.controller_rules.features import Rejection, Update
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.document import escape_markdown
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues
@@ -181,18 +180,6 @@ class Report:
         for number, text in enumerate(texts, start=1):
             yield f"obstacle {number} of {len(texts)}: {text}"
         yield from self._iter_notes()
-
-    def markdown(self) -> Iterator[str]:
-        """Yield the report as lines of Markdown, with the obstacles as a numbered list."""
-        texts = self.texts()
-        yield f"**{escape_markdown(self._format_heading(len(texts)))}**"
-
-        obstacle_lines = [f"{number}. {escape_markdown(text)}" for number, text in enumerate(texts, start=1)]
-        note_lines = [f"- {escape_markdown(note)}" for note in self._iter_notes()]
-        for lines in (obstacle_lines, note_lines):
-            if lines:
-                yield ""
-                yield from lines
 
     def _format_heading(self, group_count: int) -> str:
         levels = ", ".join(f"{update.feature}={update.level}" for update in self.updates)

@@ -1,11 +1,11 @@
-"""Exit codes and JSON events of ``kafka-upgrade apply``, and the events of ``mockcontroller.rollout``."""
+"""Exit codes and JSON events of ``kafka-upgrade apply``, and the events of ``kafkaupgrade``."""
 
 import json
 import shlex
 import sys
 from pathlib import Path
 
-from mockcontroller.rollout import Interruption
+from kafkaupgrade import Interruption
 from tests.compatibility.commands import CLUSTER_ID, Transcript
 from tests.compatibility.modelled_rollouts import ROLLOUTS, open_cluster
 from tests.compatibility.upgrade_reports import UNSTABLE_KEYS, parse_report

@@ -15,12 +15,12 @@ import pytest
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.metadata.features import MIGRATION
 from kafkaproto.secrets import HIDDEN
+from kafkaupgrade import Goal
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning import transitions
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.verification.config_settings import Origin, Setting
-from mockcontroller.planner import Goal
 from tests.unit.kafkaupgrade.clusters import (
     Topic,
     build_cluster,

@@ -176,11 +176,6 @@ def test_blocker_report_numbers_its_obstacles_in_text():
     ]
 
 
-def test_blocker_report_numbers_its_obstacles_in_markdown():
-    *_, last_line = Report((UPDATE,), obstacles=(OBSTACLE,), skipped=()).markdown()
-    assert last_line == f"1. {OBSTACLE.text}"
-
-
 def test_blocker_report_at_its_limit_may_be_incomplete():
     heading, *_ = Report((UPDATE,), obstacles=(OBSTACLE,) * OBSTACLES_MAX, skipped=()).lines()
     assert heading.endswith("or more obstacles")
