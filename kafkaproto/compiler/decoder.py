@@ -44,8 +44,20 @@ Classes = Mapping[str, type[MessageStruct]]
 Store = Callable[[str], str]
 """Receives an expression, and returns the statement that stores its value."""
 
+_VarintReader = Callable[[bytes, int, int, int], tuple[int, int]]
+"""Receives the data, ``o``, the distance and the first byte of a varint. Returns its value and the new ``o``."""
+
 _INT32_SIGN_BIT = 1 << 31
 _MAX_ONE_BYTE_VARINT = 127
+
+
+class _RunField(NamedTuple):
+    """A field of fixed size in a run."""
+
+    code: str
+    """The ``struct`` format of the value."""
+    target: str
+    """The variable or attribute that gets the value."""
 
 
 class _PendingText(NamedTuple):
@@ -63,13 +75,13 @@ class _PendingText(NamedTuple):
 
 def write_reader(source: Source, layout: nodes.Layout, classes: Classes) -> None:
     """Write ``decode(data, o)``, which returns the message and the offset after it."""
-    with source.function("decode(data, o)"):
+    with source.open_function("decode(data, o)"):
         reader = Reader(source, classes)
-        with reader.measured():
-            message = source.fresh("message")
-            reader.struct(layout.root, message)
+        with reader.collect_prologue():
+            message = source.allocate_local("message")
+            reader.read_struct(layout.root, message)
             reader.flush()
-            source.line(f"return {message}, {reader.here}")
+            source.add_line(f"return {message}, {reader.run_offset}")
 
 
 class Reader:
@@ -82,8 +94,8 @@ class Reader:
     def __init__(self, source: Source, classes: Classes) -> None:
         self.source = source
         self.classes = classes
-        self.run: list[tuple[str, str]] = []
-        """The formats of the fields to read at ``here``, each with the variable or attribute that gets the value."""
+        self._run: list[_RunField] = []
+        """The fields to read at ``run_offset``."""
         self.distance = 0
         """The number of bytes between ``o`` and the start of the run."""
         self._pending_text: _PendingText | None = None
@@ -91,63 +103,67 @@ class Reader:
         self._prologue: dict[str, None] = {}
         """An ordered set of the lines with which the function begins."""
 
-    def other(self, source: Source) -> Reader:
+    def create_sibling(self, source: Source) -> Reader:
         """Return a reader for another function, with the same classes."""
         return Reader(source, self.classes)
 
     @property
-    def here(self) -> str:
+    def run_offset(self) -> str:
         """The expression for the offset where the run starts."""
         return plus("o", self.distance)
 
     @property
-    def left(self) -> str:
+    def remaining_bytes(self) -> str:
         """The expression for the number of bytes from the start of the run to the end of the data."""
         return plus("len(data) - o", -self.distance)
 
     @contextmanager
-    def measured(self) -> Iterator[None]:
-        """Insert the lines requested with `needs` before everything written in the ``with`` block."""
+    def collect_prologue(self) -> Iterator[None]:
+        """Insert the lines requested with `add_to_prologue` before everything written in the ``with`` block."""
         lines = self.source.lines
         start = len(lines)
         yield
         lines[start:start] = ["    " + line for line in self._prologue]
 
-    def needs(self, line: str) -> None:
+    def add_to_prologue(self, line: str) -> None:
         """Add this line to the function's prologue."""
         self._prologue[line] = None
 
-    def size(self) -> str:
+    def define_data_size(self) -> str:
         """Return the name of the local variable with the size of the data."""
-        self.needs("size = len(data)")
+        self.add_to_prologue("size = len(data)")
         return "size"
 
-    def settle(self) -> None:
+    def flush_and_advance(self) -> None:
         """Read the run, and set ``o`` to the offset after it."""
         self.flush()
-        self.move()
+        self.advance()
 
-    def move(self) -> None:
+    def advance(self) -> None:
         """Set ``o`` to the offset where the run starts."""
         if self.distance:
-            self.source.line(f"o += {self.distance}")
+            self.source.add_line(f"o += {self.distance}")
             self.distance = 0
 
-    def then(self, action: Callable[[], None]) -> None:
+    def add_to_run(self, code: str, target: str) -> None:
+        """Add a field with this ``struct`` format to the run, to be read into ``target``."""
+        self._run.append(_RunField(code, target))
+
+    def call_after_run(self, action: Callable[[], None]) -> None:
         """Call ``action`` after the run is read. It may write more lines."""
         self._after_run.append(action)
 
     def flush(self) -> None:
         """Read the run and the pending string before it, then call the actions that waited for them."""
-        run = self.run
+        run = self._run
         pending_text = self._pending_text
         actions = self._after_run
-        self.run = []
+        self._run = []
         self._pending_text = None
         self._after_run = []
 
-        run_format = "".join(code for code, _ in run)
-        targets = [target for _, target in run]
+        run_format = "".join(field.code for field in run)
+        targets = [field.target for field in run]
         if pending_text is not None:
             self._read_text_and_run(pending_text, run_format, targets)
         elif run:
@@ -162,11 +178,12 @@ class Reader:
             case "":
                 return
             case "B":
-                self.source.line(f"{targets[0]} = data[{self.here}]")
+                self.source.add_line(f"{targets[0]} = data[{self.run_offset}]")
             case "?":
-                self.source.line(f"{targets[0]} = data[{self.here}] != 0")
+                self.source.add_line(f"{targets[0]} = data[{self.run_offset}] != 0")
             case _:
-                self.source.line(f"{format_targets(targets)} = {self.source.reader(run_format)}(data, {self.here})")
+                unpack = self.source.define_unpack(run_format)
+                self.source.add_line(f"{format_targets(targets)} = {unpack}(data, {self.run_offset})")
 
     def _read_text_and_run(self, text: _PendingText, run_format: str, targets: list[str]) -> None:
         """Unpack a string and the run after it in one call, which a table provides for each length of the string."""
@@ -175,67 +192,66 @@ class Reader:
         table_name = "TEXT_COMPACT" if text.shift else "TEXT"
         if run_format:
             table_name += f"_{encode_format_as_name(run_format)}"
-        table = source.once(table_name, lambda: runtime.TextThen(text.shift, run_format))
-        raw = source.fresh(f"raw_{text.name}")
+        table = source.define_global(table_name, lambda: runtime.TextThen(text.shift, run_format))
+        raw = source.allocate_local(f"raw_{text.name}")
 
         def read() -> None:
-            source.line(f"{format_targets([raw, *targets])} = {table}[{text.length}](data, {self.here})")
-            source.line(f"o += {plus(text.length, distance_after_run - text.shift)}")
+            source.add_line(f"{format_targets([raw, *targets])} = {table}[{text.length}](data, {self.run_offset})")
+            source.add_line(f"o += {plus(text.length, distance_after_run - text.shift)}")
             # The error handler MALFORMED replaces invalid UTF-8 as Java does.
-            source.line(text.store(f'{raw}.decode("utf-8", MALFORMED)'))
+            source.add_line(text.store(f'{raw}.decode("utf-8", MALFORMED)'))
 
         if text.nullable:
-            with source.block(_format_if_not_null(text.length, text.shift)):
+            with source.open_block(_format_if_not_null(text.length, text.shift)):
                 read()
-            with source.block("else:"):
-                source.line(text.store("None"))
+            with source.open_block("else:"):
+                source.add_line(text.store("None"))
                 self._read_run(run_format, targets)
                 if distance_after_run:
-                    source.line(f"o += {distance_after_run}")
+                    source.add_line(f"o += {distance_after_run}")
         else:
             read()
         self.distance = 0
 
-    def struct(self, node: nodes.Struct, target: str, *, late_tags: bool = False) -> list[str]:
+    def read_struct(self, node: nodes.Struct, target: str, *, reject_tags: bool = False) -> list[str]:
         """Create the object and read its fields. Returns the variables that hold its string and array lengths.
 
-        With ``late_tags``, tagged fields are rejected. This is checked only after the next fields, which are read as if
-        there were no tagged ones, so that they can be in the same run.
+        With ``reject_tags``, tagged fields are rejected. This is checked only after the next fields, which are read
+        as if there were no tagged ones, so that they can be in the same run.
         """
         source = self.source
-        source.line(f"{target} = new({self.class_name(node.name)})")
-        self.fill(node, target)
+        source.add_line(f"{target} = new({self.bind_class(node.name)})")
+        self.set_defaults(node, target)
         lengths = []
         for field in node.fields:
-            if length := self.field(field, target):
+            if length := self.read_field(field, target):
                 lengths.append(length)
         if node.tags is not None:
-            count = source.fresh("tags")
-            self.run.append(("B", count))
-            if late_tags:
-                self.then(lambda: self.refuse_if(count))
+            count = source.allocate_local("tags")
+            self.add_to_run("B", count)
+            if reject_tags:
+                self.call_after_run(lambda: self.reject_if(count))
             else:
                 self.flush()
                 decoder_tags.tag_section(self, node.name, node.tags, target=target, count=count)
         return lengths
 
-    def fill(self, node: nodes.Struct, target: str) -> None:
+    def set_defaults(self, node: nodes.Struct, target: str) -> None:
         """Set the defaults of the fields that the bytes may lack: those of other versions, and tagged ones."""
-        line = self.source.line
-        line(f"{target}.unknown_tagged_fields = ()")
+        self.source.add_line(f"{target}.unknown_tagged_fields = ()")
         for absent in node.absent:
             default = self._format_default(absent.default, absent.struct, absent.attribute)
-            line(f"{target}.{absent.attribute} = {default}")
+            self.source.add_line(f"{target}.{absent.attribute} = {default}")
         if node.tags is None:
             return
         for tagged in node.tags.fields:
             field = tagged.field
             default = self._format_default(field.default, nodes.find_struct_name(field.node), field.attribute)
-            line(f"{target}.{field.attribute} = {default}")
+            self.source.add_line(f"{target}.{field.attribute} = {default}")
 
-    def class_name(self, name: str) -> str:
+    def bind_class(self, name: str) -> str:
         """Return the name of the global that holds a struct's class."""
-        return self.source.use(self.classes[name])
+        return self.source.bind_global(self.classes[name])
 
     def _format_default(self, default: nodes.Default, struct_name: str, name: str) -> str:
         """Return the expression for a default. A list or struct is mutable, so each message gets its own.
@@ -245,15 +261,15 @@ class Reader:
         if default is nodes.Blank.EMPTY_ARRAY:
             return "[]"
         if default is nodes.Blank.NEW_STRUCT:
-            return f"{self.class_name(struct_name)}()"
+            return f"{self.bind_class(struct_name)}()"
         return literal(self.source, default, name)
 
-    def refuse_if(self, condition: str) -> None:
+    def reject_if(self, condition: str) -> None:
         """Reject the bytes if the condition holds."""
-        with self.source.block(f"if {condition}:"):
-            self.source.line("raise Refused")
+        with self.source.open_block(f"if {condition}:"):
+            self.source.add_line("raise Refused")
 
-    def field(self, field: nodes.Field, target: str) -> str:
+    def read_field(self, field: nodes.Field, target: str) -> str:
         """Read one field into an attribute of ``target``.
 
         Returns the local variable with the length of a string or array, and an empty string for any other field.
@@ -269,115 +285,118 @@ class Reader:
             case nodes.Fixed():
                 self._read_fixed(node, destination, name)
             case nodes.Text():
-                return self.text(node, store, name)
+                return self.read_text(node, store, name)
             case nodes.Blob():
-                self.blob(node, store, name)
+                self.read_blob(node, store, name)
             case nodes.Array():
                 return decoder_arrays.array(self, node, store, name)
             case nodes.NullableStruct():
                 self._read_nullable_struct(node, store, name)
             case nodes.Struct():
-                inner = self.source.fresh(name)
-                self.struct(node, inner)
-                self.source.line(store(inner))
+                inner = self.source.allocate_local(name)
+                self.read_struct(node, inner)
+                self.source.add_line(store(inner))
         return ""
 
     def _read_fixed(self, node: nodes.Fixed, destination: str, name: str) -> None:
         if node.scalar is nodes.Scalar.UUID:
-            raw = self.source.fresh(f"raw_{name}")
-            self.run.append((CODES[node.scalar], raw))
-            self.then(lambda: self.source.line(f"{destination} = {self.uuid(raw)}"))
+            raw = self.source.allocate_local(f"raw_{name}")
+            self.add_to_run(CODES[node.scalar], raw)
+            self.call_after_run(lambda: self.source.add_line(f"{destination} = {self.format_uuid(raw)}"))
         else:
-            self.run.append((CODES[node.scalar], destination))
+            self.add_to_run(CODES[node.scalar], destination)
 
-    def uuid(self, raw: str) -> str:
+    def format_uuid(self, raw: str) -> str:
         """Return the expression that builds a UUID from the sixteen bytes in a local variable."""
-        return f"{self.source.use(runtime.uuid_of)}({raw})"
+        return f"{self.source.bind_global(runtime.uuid_of)}({raw})"
 
-    def length(self, compact: bool, plain: str, name: str, *, of: Callable[..., object]) -> str:
+    def read_length(self, name: str, *, compact: bool, fixed_format: str, read_varint: _VarintReader) -> str:
         """Read a length, and return its local variable.
 
-        A compact length is length + 1 in that variable, and 0 for null. The function ``of`` reads it if it has several
-        bytes. Any other length has the format ``plain``, and is negative for null.
+        A compact length is length + 1 in that variable, and 0 for null. ``read_varint`` reads it if it has several
+        bytes. Any other length has ``fixed_format``, and is negative for null.
         """
-        length = self.source.fresh(f"n_{name}")
-        length_format = "B" if compact else plain
-        self.run.append((length_format, length))
+        length = self.source.allocate_local(f"n_{name}")
+        length_format = "B" if compact else fixed_format
+        self.add_to_run(length_format, length)
         self.flush()
         if compact:
-            self.widen(length, of)
+            self._finish_varint(length, read_varint)
         return length
 
-    def widen(self, first: str, of: Callable[..., object]) -> None:
-        """Read the remaining bytes of a varint with the function ``of``, if its byte in ``first`` is not the last."""
-        with self.source.block(f"if {first} > {_MAX_ONE_BYTE_VARINT}:"):
-            self.source.line(f"{first}, o = {self.source.use(of)}(data, o, {self.distance}, {first})")
+    def _finish_varint(self, variable: str, read_varint: _VarintReader) -> None:
+        """Read the remaining bytes of a varint with ``read_varint``, if the byte in ``variable`` is not the last."""
+        with self.source.open_block(f"if {variable} > {_MAX_ONE_BYTE_VARINT}:"):
+            function = self.source.bind_global(read_varint)
+            self.source.add_line(f"{variable}, o = {function}(data, o, {self.distance}, {variable})")
 
-    def text(self, node: nodes.Text, store: Store, name: str) -> str:
+    def read_text(self, node: nodes.Text, store: Store, name: str) -> str:
         """Read a string's length, and return its local variable. The next `flush` reads and stores the string."""
-        length = self.length(node.compact, plain="h", name=name, of=runtime.long_length)
+        length = self.read_length(name, compact=node.compact, fixed_format="h", read_varint=runtime.long_length)
         self._pending_text = _PendingText(
             length, shift=int(node.compact), nullable=node.nullable, store=store, name=name
         )
         return length
 
-    def blob(self, node: nodes.Blob, store: Store, name: str) -> None:
+    def read_blob(self, node: nodes.Blob, store: Store, name: str) -> None:
         """Read a bytes field."""
         source = self.source
         shift = int(node.compact)
-        length = self.length(node.compact, plain="i", name=name, of=runtime.long_length)
-        end = source.fresh(f"end_{name}")
-        start = self.here
+        length = self.read_length(name, compact=node.compact, fixed_format="i", read_varint=runtime.long_length)
+        end = source.allocate_local(f"end_{name}")
+        start = self.run_offset
 
         def read() -> None:
-            source.line(f"{end} = {plus(f'o + {length}', self.distance - shift)}")
+            source.add_line(f"{end} = {plus(f'o + {length}', self.distance - shift)}")
             # A slice past the end of the data would be truncated without an error.
-            self.refuse_if(f"{end} > {self.size()}")
-            source.line(store(f"data[{start}:{end}]"))
-            source.line(f"o = {end}")
+            self.reject_if(f"{end} > {self.define_data_size()}")
+            source.add_line(store(f"data[{start}:{end}]"))
+            source.add_line(f"o = {end}")
 
-        self.null_or(length, shift, nullable=node.nullable, store=store, read=read)
+        self.read_unless_null(length, shift, nullable=node.nullable, store=store, read=read)
 
-    def null_or(self, length: str, shift: int, nullable: bool, store: Store, read: Callable[[], None]) -> None:
+    def read_unless_null(
+        self, length: str, shift: int, *, nullable: bool, store: Store, read: Callable[[], None]
+    ) -> None:
         """Call ``read`` for a value that is not null. Store null as ``None`` if ``nullable``, or else reject it.
 
         ``read`` must leave ``o`` at the end of the value, since the distance is 0 after either branch.
         """
         if nullable:
-            with self.source.block(_format_if_not_null(length, shift)):
+            with self.source.open_block(_format_if_not_null(length, shift)):
                 read()
-            with self.source.block("else:"):
-                self.source.line(store("None"))
-                self.move()
+            with self.source.open_block("else:"):
+                self.source.add_line(store("None"))
+                self.advance()
         else:
             is_null = f"not {length}" if shift else f"{length} < 0"
-            self.refuse_if(is_null)
+            self.reject_if(is_null)
             read()
         self.distance = 0
 
     def _read_nullable_struct(self, node: nodes.NullableStruct, store: Store, name: str) -> None:
         """Read the marker that says whether the struct is null, and then the struct unless it is."""
         source = self.source
-        marker = source.fresh(f"has_{name}")
+        marker = source.allocate_local(f"has_{name}")
         if node.tagged:
             # In a tagged field the marker is an unsigned varint, which Kafka keeps in a signed int.
-            self.run.append(("B", marker))
+            self.add_to_run("B", marker)
             self.flush()
-            self.widen(marker, runtime.varint)
+            self._finish_varint(marker, runtime.varint)
             is_present = f"0 < {marker} < {_INT32_SIGN_BIT}"
         else:
-            self.run.append(("b", marker))
+            self.add_to_run("b", marker)
             self.flush()
             is_present = f"{marker} >= 0"
         # Both branches must end with the same distance, so it is made 0 before them.
-        self.move()
-        inner = source.fresh(name)
-        with source.block(f"if {is_present}:"):
-            self.struct(node.struct, inner)
-            self.settle()
-            source.line(store(inner))
-        with source.block("else:"):
-            source.line(store("None"))
+        self.advance()
+        inner = source.allocate_local(name)
+        with source.open_block(f"if {is_present}:"):
+            self.read_struct(node.struct, inner)
+            self.flush_and_advance()
+            source.add_line(store(inner))
+        with source.open_block("else:"):
+            source.add_line(store("None"))
 
 
 def _format_if_not_null(length: str, shift: int) -> str:

@@ -3,8 +3,8 @@
 Numbers are unpacked in one call, and structs several at a time where possible. Other elements are read one by one.
 
 The generated code reads ``data`` at the offset ``o`` plus the constant ``reader.distance``.
-``reader.move`` adds that distance to ``o``. ``reader.run`` queues fixed-size values, which one call then unpacks, and
-``reader.then`` delays an action until after that call. ``reader.settle`` unpacks the queue and moves ``o`` past it.
+``reader.advance`` adds that distance to ``o``. The reader's *run* queues fixed-size values, which one call unpacks when
+the reader is flushed.
 """
 
 from __future__ import annotations
@@ -30,26 +30,25 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
     source = reader.source
     # A compact length is the count + 1.
     shift = int(node.compact)
-    # A length that is not compact is an int32 ("i"). ``of`` reads the rest of a varint of several bytes.
-    length = reader.length(node.compact, plain="i", name=name, of=runtime.long_count)
+    length = reader.read_length(name, compact=node.compact, fixed_format="i", read_varint=runtime.long_count)
     count = plus(length, -shift)
     # A one-byte compact count needs no check: an invalid one fails at the end of the data. `long_count` checks larger
     # ones.
     if not node.compact:
-        remaining_bytes = plus(f"{reader.size()} - o", -reader.distance)
+        remaining_bytes = plus(f"{reader.define_data_size()} - o", -reader.distance)
         # Each element takes at least one byte.
-        reader.refuse_if(f"{count} > {remaining_bytes} or {count} > {nodes.MAX_ELEMENTS}")
+        reader.reject_if(f"{count} > {remaining_bytes} or {count} > {nodes.MAX_ELEMENTS}")
     # Every iteration runs the same lines, so each element must start at ``o`` itself.
-    reader.move()
+    reader.advance()
 
     def read() -> None:
-        items = source.fresh(name)
+        items = source.allocate_local(name)
         if not isinstance(element, nodes.Struct):
-            source.line(f"{items} = []")
-            source.line(store(items))
-            with source.block(f"for _ in range({count}):"):
+            source.add_line(f"{items} = []")
+            source.add_line(store(items))
+            with source.open_block(f"for _ in range({count}):"):
                 _read_element(reader, element, items)
-                reader.settle()
+                reader.flush_and_advance()
         elif decoder_runs.is_fixed(element):
             decoder_runs.fixed_items(reader, element, count=count, items=items, store=store)
         elif decoder_runs.is_regular(element):
@@ -58,7 +57,7 @@ def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:
         else:
             decoder_runs.plain_items(reader, element, count=count, items=items, store=store)
 
-    reader.null_or(length, shift, nullable=node.nullable, store=store, read=read)
+    reader.read_unless_null(length, shift, nullable=node.nullable, store=store, read=read)
     return length
 
 
@@ -67,19 +66,19 @@ def _read_numbers(reader: Reader, node: nodes.Array, scalar: nodes.Scalar, store
     source = reader.source
     shift = int(node.compact)
     code = CODES[scalar]
-    length = reader.length(node.compact, plain="i", name=name, of=runtime.long_length)
+    length = reader.read_length(name, compact=node.compact, fixed_format="i", read_varint=runtime.long_length)
     table_prefix = "NUMBERS_COMPACT" if node.compact else "NUMBERS"
-    table = source.once(f"{table_prefix}_{encode_format_as_name(code)}", lambda: runtime.Numbers(shift, code))
+    table = source.define_global(f"{table_prefix}_{encode_format_as_name(code)}", lambda: runtime.Numbers(shift, code))
 
     def read() -> None:
         # A starred target would take three times as long as this list.
-        source.line(store(f"[*{table}[{length}](data, {reader.here})]"))
+        source.add_line(store(f"[*{table}[{length}](data, {reader.run_offset})]"))
         # A compact length counts one element too many, which the constant term subtracts.
         byte_count = f"{scalar.size} * {length}" if scalar.size > 1 else length
-        source.line(f"o += {plus(byte_count, reader.distance - shift * scalar.size)}")
+        source.add_line(f"o += {plus(byte_count, reader.distance - shift * scalar.size)}")
 
     if node.nullable:
-        reader.null_or(length, shift, nullable=True, store=store, read=read)
+        reader.read_unless_null(length, shift, nullable=True, store=store, read=read)
     else:
         # Null needs no check, since the table rejects its length.
         read()
@@ -95,10 +94,10 @@ def _read_element(reader: Reader, element: nodes.Fixed | nodes.Text | nodes.Blob
 
     match element:
         case nodes.Text():
-            reader.text(element, store, singular(items))
+            reader.read_text(element, store, singular(items))
         case nodes.Blob():
-            reader.blob(element, store, singular(items))
+            reader.read_blob(element, store, singular(items))
         case nodes.Fixed():
-            raw = reader.source.fresh(f"raw_{singular(items)}")
-            reader.run.append((CODES[element.scalar], raw))
-            reader.then(lambda: reader.source.line(store(reader.uuid(raw))))
+            raw = reader.source.allocate_local(f"raw_{singular(items)}")
+            reader.add_to_run(CODES[element.scalar], raw)
+            reader.call_after_run(lambda: reader.source.add_line(store(reader.format_uuid(raw))))

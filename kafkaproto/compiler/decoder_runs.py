@@ -59,18 +59,18 @@ def _has_short_length(node: nodes.Node) -> bool:
 def plain_items(reader: Reader, node: nodes.Struct, count: str, items: str, store: Store) -> None:
     """Read the items one by one into the variable ``items``. ``count`` is the expression for their number."""
     source = reader.source
-    source.line(f"{items} = []")
-    source.line(store(items))
-    with source.block(f"for _ in range({count}):"):
+    source.add_line(f"{items} = []")
+    source.add_line(store(items))
+    with source.open_block(f"for _ in range({count}):"):
         _read_item(reader, node, items)
 
 
 def _read_item(reader: Reader, node: nodes.Struct, items: str) -> list[str]:
     """Read one item. Returns the local variables with the lengths in it."""
-    item = reader.source.fresh(singular(items))
-    lengths = reader.struct(node, item)
-    reader.settle()
-    reader.source.line(f"{items}.append({item})")
+    item = reader.source.allocate_local(singular(items))
+    lengths = reader.read_struct(node, item)
+    reader.flush_and_advance()
+    reader.source.add_line(f"{items}.append({item})")
     return lengths
 
 
@@ -82,72 +82,71 @@ def fixed_items(reader: Reader, node: nodes.Struct, count: str, items: str, stor
         # A pad byte skips the number of tagged fields.
         item_format += "x"
     item_size = size_of(item_format)
-    item_count = source.fresh(f"count_{items}")
-    chunk = source.fresh(f"chunk_{items}")
-    source.line(f"{item_count} = {count}")
-    source.line(f"{chunk} = data[o:o + {item_size} * {item_count}]")
+    item_count = source.allocate_local(f"count_{items}")
+    chunk = source.allocate_local(f"chunk_{items}")
+    source.add_line(f"{item_count} = {count}")
+    source.add_line(f"{chunk} = data[o:o + {item_size} * {item_count}]")
 
     def read_chunk() -> None:
         _unpack_items(reader, node, item_format, count=item_count, chunk=chunk, items=items)
-        source.line(store(items))
-        source.line(f"o += len({chunk})")
+        source.add_line(store(items))
+        source.add_line(f"o += len({chunk})")
 
     if node.tags is None:
-        reader.refuse_if(f"len({chunk}) != {item_size} * {item_count}")
+        reader.reject_if(f"len({chunk}) != {item_size} * {item_count}")
         read_chunk()
         return
     # No item has tagged fields if the last byte of each, the number of its tagged fields, is zero. If there are as many
     # zeros as items, there are also enough bytes for all items.
-    with source.block(f"if {chunk}[{item_size - 1}::{item_size}].count(0) == {item_count}:"):
+    with source.open_block(f"if {chunk}[{item_size - 1}::{item_size}].count(0) == {item_count}:"):
         read_chunk()
-    with source.block("else:"):
+    with source.open_block("else:"):
         plain_items(reader, node, count=item_count, items=items, store=store)
 
 
 def regular_items(reader: Reader, node: nodes.Struct, count: str, items: str, store: Store) -> None:
     """Read consecutive items with the same lengths together, and all others one by one."""
     source = reader.source
-    table_name = source.fresh(f"shapes_{items}").upper()
-    shapes = source.once(table_name, lambda: runtime.Shapes(partial(_compile_shape, reader, node)))
-    remaining = source.fresh(f"left_{items}")
-    shape = source.fresh(f"shape_{items}")
-    previous_lengths = source.fresh(f"last_{items}")
-    lengths = source.fresh(f"lengths_{items}")
-    misses = source.fresh(f"misses_{items}")
-    run_length = source.fresh(f"found_{items}")
-    end = source.fresh(f"end_{items}")
+    table_name = source.allocate_local(f"shapes_{items}").upper()
+    shapes = source.define_global(table_name, lambda: runtime.Shapes(partial(_compile_shape, reader, node)))
+    remaining = source.allocate_local(f"left_{items}")
+    shape = source.allocate_local(f"shape_{items}")
+    previous_lengths = source.allocate_local(f"last_{items}")
+    lengths = source.allocate_local(f"lengths_{items}")
+    misses = source.allocate_local(f"misses_{items}")
+    run_length = source.allocate_local(f"found_{items}")
+    end = source.allocate_local(f"end_{items}")
 
-    # `needs` initializes these at the top of the function, so they are kept from one array to the next. The arrays
-    # within an array are mostly alike.
-    reader.needs(f"{shape} = {previous_lengths} = None")
-    reader.needs(f"{misses} = 0")
-    source.line(f"{items} = []")
-    source.line(store(items))
-    source.line(f"{remaining} = {count}")
-    with source.block(f"while {remaining} > 0:"):
+    # These are kept from one array to the next, since the arrays within an array are mostly alike.
+    reader.add_to_prologue(f"{shape} = {previous_lengths} = None")
+    reader.add_to_prologue(f"{misses} = 0")
+    source.add_line(f"{items} = []")
+    source.add_line(store(items))
+    source.add_line(f"{remaining} = {count}")
+    with source.open_block(f"while {remaining} > 0:"):
         # Try the current shape on as many of the next items as possible.
-        with source.block(f"if {shape} is not None and {remaining} >= {_MIN_RUN_LENGTH}:"):
-            source.line(f"{run_length} = {shape}.count(data, o, {remaining})")
-            with source.block(f"if {run_length} >= {_MIN_RUN_LENGTH}:"):
-                source.line(f"{end} = o + {run_length} * {shape}.size")
-                source.line(f"{items} += {shape}.read(data[o:{end}], {run_length})")
-                source.line(f"o = {end}")
-                source.line(f"{remaining} -= {run_length}")
-                source.line(f"{misses} = 0")
-                source.line("continue")
-            source.line(f"{misses} += 1")
-            with source.block(f"if {misses} > {_MAX_MISSES}:"):
-                source.line(f"{shape} = None")
+        with source.open_block(f"if {shape} is not None and {remaining} >= {_MIN_RUN_LENGTH}:"):
+            source.add_line(f"{run_length} = {shape}.count(data, o, {remaining})")
+            with source.open_block(f"if {run_length} >= {_MIN_RUN_LENGTH}:"):
+                source.add_line(f"{end} = o + {run_length} * {shape}.size")
+                source.add_line(f"{items} += {shape}.read(data[o:{end}], {run_length})")
+                source.add_line(f"o = {end}")
+                source.add_line(f"{remaining} -= {run_length}")
+                source.add_line(f"{misses} = 0")
+                source.add_line("continue")
+            source.add_line(f"{misses} += 1")
+            with source.open_block(f"if {misses} > {_MAX_MISSES}:"):
+                source.add_line(f"{shape} = None")
 
         # Otherwise read a single item. Two consecutive items with the same lengths select the next shape.
         length_variables = _read_item(reader, node, items)
-        source.line(f"{lengths} = ({', '.join(length_variables)},)")
-        source.line(f"{remaining} -= 1")
-        with source.block(f"if {lengths} == {previous_lengths}:"):
+        source.add_line(f"{lengths} = ({', '.join(length_variables)},)")
+        source.add_line(f"{remaining} -= 1")
+        with source.open_block(f"if {lengths} == {previous_lengths}:"):
             # The table returns None for lengths that it has not compiled, such as rare ones.
-            source.line(f"{shape} = {shapes}[{lengths}]")
-            source.line(f"{misses} = 0")
-        source.line(f"{previous_lengths} = {lengths}")
+            source.add_line(f"{shape} = {shapes}[{lengths}]")
+            source.add_line(f"{misses} = 0")
+        source.add_line(f"{previous_lengths} = {lengths}")
 
 
 def _compile_shape(reader: Reader, node: nodes.Struct, lengths: tuple[int, ...]) -> runtime.Shape:
@@ -173,9 +172,9 @@ def _compile_shape(reader: Reader, node: nodes.Struct, lengths: tuple[int, ...])
     item_format += "x"
 
     source = Source()
-    with source.function("read(chunk, count)"):
+    with source.open_function("read(chunk, count)"):
         _unpack_items(
-            reader.other(source),
+            reader.create_sibling(source),
             node,
             item_format,
             count="count",
@@ -183,8 +182,8 @@ def _compile_shape(reader: Reader, node: nodes.Struct, lengths: tuple[int, ...])
             items="items",
             array_variables=array_variables,
         )
-        source.line("return items")
-    read = source.compiled(f"items of {node.name}")["read"]
+        source.add_line("return items")
+    read = source.compile(f"items of {node.name}")["read"]
     return runtime.Shape(size_of(item_format), tuple(marks), read)
 
 
@@ -203,7 +202,7 @@ def _unpack_items(
     ``array_variables`` has, for each array field, one local variable per element.
     """
     source = reader.source
-    item = source.fresh(singular(items))
+    item = source.allocate_local(singular(items))
     targets: list[str] = []
     conversions: list[str] = []
     for field in node.fields:
@@ -213,16 +212,16 @@ def _unpack_items(
             targets += elements
             conversions.append(f"{destination} = [{', '.join(elements)}]")
         elif field.node == nodes.Fixed(nodes.Scalar.UUID):
-            raw = source.fresh(f"raw_{field.attribute}")
+            raw = source.allocate_local(f"raw_{field.attribute}")
             targets.append(raw)
-            conversions.append(f"{destination} = {reader.uuid(raw)}")
+            conversions.append(f"{destination} = {reader.format_uuid(raw)}")
         else:
             targets.append(destination)
 
-    source.line(f"{items} = [*map(new, {source.use(repeat)}({reader.class_name(node.name)}, {count}))]")
-    unpacked_values = f"{source.each(item_format)}({chunk})"
-    with source.block(f"for {item}, ({format_targets(targets)}) in zip({items}, {unpacked_values}):"):
+    source.add_line(f"{items} = [*map(new, {source.bind_global(repeat)}({reader.bind_class(node.name)}, {count}))]")
+    unpacked_values = f"{source.define_iter_unpack(item_format)}({chunk})"
+    with source.open_block(f"for {item}, ({format_targets(targets)}) in zip({items}, {unpacked_values}):"):
         # ``new`` skips ``__init__``, so set the defaults of tagged fields and of those that this version lacks.
-        reader.fill(node, item)
+        reader.set_defaults(node, item)
         for line in conversions:
-            source.line(line)
+            source.add_line(line)

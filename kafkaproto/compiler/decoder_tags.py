@@ -28,13 +28,13 @@ def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: 
     source = reader.source
     # ``elsewhere`` has the tags that only other versions define.
     has_tags_in_any_version = bool(section.fields or section.elsewhere)
-    with source.block(f"if {count}:"):
+    with source.open_block(f"if {count}:"):
         if not has_tags_in_any_version:
-            call = f"{source.use(runtime.unknown_tags)}(data, o, {reader.distance}, {count})"
-            source.line(f"{target}.unknown_tagged_fields, o = {call}")
+            call = f"{source.bind_global(runtime.unknown_tags)}(data, o, {reader.distance}, {count})"
+            source.add_line(f"{target}.unknown_tagged_fields, o = {call}")
         else:
             name = _define_section_reader(reader, struct, section)
-            source.line(f"o = {name}(data, o, {reader.distance}, {count}, {target})")
+            source.add_line(f"o = {name}(data, o, {reader.distance}, {count}, {target})")
 
 
 def _define_section_reader(reader: Reader, struct_name: str, section: nodes.TagSection) -> str:
@@ -51,10 +51,10 @@ def _define_section_reader(reader: Reader, struct_name: str, section: nodes.TagS
         name = f"tags_of_{struct_name}_{suffix}"
     if name not in source.sections:
         source.sections[name] = section
-        with source.function(f"{name}(data, o, d, count, item)"):
-            section_reader = reader.other(source)
-            # On exit, `measured` prepends the setup lines that the body needs, such as ``size = len(data)``.
-            with section_reader.measured():
+        with source.open_function(f"{name}(data, o, d, count, item)"):
+            section_reader = reader.create_sibling(source)
+            # The prologue has the setup lines that the body needs, such as ``size = len(data)``.
+            with section_reader.collect_prologue():
                 _write_section_body(section_reader, section)
     return name
 
@@ -63,34 +63,34 @@ def _write_section_body(reader: Reader, section: nodes.TagSection) -> None:
     """Emit the body of a section's function: a loop over the tagged fields, with one branch per defined tag."""
     source = reader.source
     # The first two are parameters of the function, as is ``d``, the distance of the section from ``o``.
-    item = source.fresh("item")
-    count = source.fresh("count")
-    tag = source.fresh("tag")
-    length = source.fresh("length")
-    unknown = source.fresh("unknown")
+    item = source.allocate_local("item")
+    count = source.allocate_local("count")
+    tag = source.allocate_local("tag")
+    length = source.allocate_local("length")
+    unknown = source.allocate_local("unknown")
 
     # A first byte above 127 starts a varint of several bytes.
-    with source.block(f"if {count} > 127:"):
-        source.line(f"{count}, o = {source.use(runtime.long_tag_count)}(data, o, d, {count})")
-    source.line("o += d")
-    source.line(f"{unknown} = []")
-    with source.block(f"for _ in range({count}):"):
-        source.line(f"{tag}, {length}, o = {source.use(runtime.tag_head)}(data, o)")
+    with source.open_block(f"if {count} > 127:"):
+        source.add_line(f"{count}, o = {source.bind_global(runtime.long_tag_count)}(data, o, d, {count})")
+    source.add_line("o += d")
+    source.add_line(f"{unknown} = []")
+    with source.open_block(f"for _ in range({count}):"):
+        source.add_line(f"{tag}, {length}, o = {source.bind_global(runtime.tag_head)}(data, o)")
         branch = "if"
         for tagged in section.fields:
-            with source.block(f"{branch} {tag} == {tagged.tag}:"):
-                reader.field(tagged.field, item)
+            with source.open_block(f"{branch} {tag} == {tagged.tag}:"):
+                reader.read_field(tagged.field, item)
                 # Move ``o`` past the value. The declared size of a known tag is not used.
-                reader.settle()
+                reader.flush_and_advance()
             branch = "elif"
         # Kafka rejects a tag that only other versions of the struct define.
         for foreign_tag in sorted(section.elsewhere):
-            with source.block(f"{branch} {tag} == {foreign_tag}:"):
-                source.line("raise Refused")
+            with source.open_block(f"{branch} {tag} == {foreign_tag}:"):
+                source.add_line("raise Refused")
             branch = "elif"
-        with source.block("else:"):
-            source.line(f"{unknown}.append({source.use(runtime.unknown_tag)}(data, o, {tag}, {length}))")
-            source.line(f"o += {length}")
-    source.line(f"{item}.unknown_tagged_fields = tuple({unknown})")
+        with source.open_block("else:"):
+            source.add_line(f"{unknown}.append({source.bind_global(runtime.unknown_tag)}(data, o, {tag}, {length}))")
+            source.add_line(f"o += {length}")
+    source.add_line(f"{item}.unknown_tagged_fields = tuple({unknown})")
     # The caller goes on reading at ``o`` plus its distance, whether or not it called this function.
-    source.line("return o - d")
+    source.add_line("return o - d")

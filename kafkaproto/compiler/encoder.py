@@ -57,12 +57,12 @@ class Part(NamedTuple):
 
 def write_writer(source: Source, layout: nodes.Layout, classes: Classes) -> None:
     """Write ``encode(message)``, which returns the bytes."""
-    with source.function("encode(message)"):
+    with source.open_function("encode(message)"):
         writer = Writer(source, classes)
-        message = source.fresh("message")
-        with writer.joined():
-            writer.struct(layout.root, message)
-        source.line(f"return {writer.result}")
+        message = source.allocate_local("message")
+        with writer.collect_bytes():
+            writer.write_struct(layout.root, message)
+        source.add_line(f"return {writer.bytes_expression}")
 
 
 class Writer:
@@ -78,14 +78,14 @@ class Writer:
         self.segment: list[Part] = []
         self._pieces_variable = ""
         self._piece_count = 0
-        self.result = ""
-        """The expression for all bytes, which `joined` sets."""
-        self.framed = False
-        """Whether ``result`` includes the length of a frame."""
+        self.bytes_expression = ""
+        """The expression for all bytes, which `collect_bytes` sets."""
+        self.has_frame_length = False
+        """Whether ``bytes_expression`` includes the length of a frame."""
 
     @contextmanager
-    def joined(self) -> Iterator[None]:
-        """Set ``result`` to the expression for all bytes that are written inside the ``with`` block.
+    def collect_bytes(self) -> Iterator[None]:
+        """Set ``bytes_expression`` to the expression for all bytes that are written inside the ``with`` block.
 
         If they are a single segment, this is the call that packs it. Otherwise the pieces are joined.
         """
@@ -93,25 +93,25 @@ class Writer:
         # Blocks nest: the value of a tagged field is encoded separately, because its size precedes it.
         outer_state = (self.segment, self._pieces_variable, self._piece_count)
         self.segment = []
-        self._pieces_variable = source.fresh("parts")
+        self._pieces_variable = source.allocate_local("parts")
         self._piece_count = 0
         lines = source.lines
         setup_start = len(lines)
-        source.line(f"{self._pieces_variable} = []")
-        source.line(f"add_{self._pieces_variable} = {self._pieces_variable}.append")
+        source.add_line(f"{self._pieces_variable} = []")
+        source.add_line(f"add_{self._pieces_variable} = {self._pieces_variable}.append")
         setup_end = len(lines)
 
         yield
 
         if self._piece_count:
             self.flush()
-            self.result = f'b"".join({self._pieces_variable})'
-            self.framed = False
+            self.bytes_expression = f'b"".join({self._pieces_variable})'
+            self.has_frame_length = False
         else:
             # A single segment needs no list of pieces.
             del lines[setup_start:setup_end]
-            self.framed = self._fill_frame_length()
-            self.result = self.packed() or 'b""'
+            self.has_frame_length = self._fill_frame_length()
+            self.bytes_expression = self._pack_segment() or 'b""'
         self.segment, self._pieces_variable, self._piece_count = outer_state
 
     def _fill_frame_length(self) -> bool:
@@ -128,31 +128,30 @@ class Writer:
         self.segment[0] = Part("i", values=(frame_length,))
         return True
 
-    def piece(self, expression: str) -> None:
+    def append_piece(self, expression: str) -> None:
         """Append the bytes of an expression to the output."""
-        self.source.line(f"add_{self._pieces_variable}({expression})")
+        self.source.add_line(f"add_{self._pieces_variable}({expression})")
         self._piece_count += 1
 
-    def pieces(self, expression: str) -> None:
+    def append_pieces(self, expression: str) -> None:
         """Append a list of bytes to the output."""
-        self.source.line(f"{self._pieces_variable} += {expression}")
+        self.source.add_line(f"{self._pieces_variable} += {expression}")
         self._piece_count += 1
 
-    def fixed(self, code: str, *values: str) -> None:
+    def add_fixed(self, code: str, *values: str) -> None:
         """Add values of fixed size to the segment."""
         self.segment.append(Part(code, values))
 
-    def sized(self, code: str, length: tuple[str, int], element: str, value: str) -> None:
-        """Add a length and its value to the segment. ``length`` has its local variable and its shift."""
-        variable, shift = length
-        self.segment.append(Part(code, values=(value,), length=variable, shift=shift, element=element))
+    def add_sized(self, code: str, *, length: str, shift: int, element: str, value: str) -> None:
+        """Add a length and its value to the segment. `Part` describes the arguments."""
+        self.segment.append(Part(code, values=(value,), length=length, shift=shift, element=element))
 
     def flush(self) -> None:
         """Write the segment as a piece of its own, and begin a new one."""
         if self.segment:
-            self.piece(self.packed())
+            self.append_piece(self._pack_segment())
 
-    def packed(self) -> str:
+    def _pack_segment(self) -> str:
         """Return the expression for the segment's bytes, and begin a new segment."""
         segment = self.segment
         self.segment = []
@@ -169,74 +168,74 @@ class Writer:
         arguments = ", ".join(values)
 
         if lengths:
-            table = self.source.once(_name_packs_table(segment), lambda: runtime.Packs(_describe_parts(segment)))
+            table = self.source.define_global(
+                _name_packs_table(segment), lambda: runtime.Packs(_describe_parts(segment))
+            )
             return f"{table}[{', '.join(lengths)}]({arguments})"
         segment_format = "".join(part.code for part in segment)
         if values:
-            return f"{self.source.packer(segment_format)}({arguments})"
+            return f"{self.source.define_pack(segment_format)}({arguments})"
         if segment_format:
             # The segment has only pad bytes, which are zero.
             return repr(bytes(size_of(segment_format)))
         return ""
 
-    def lengths(self) -> tuple[int, bool]:
-        """Return how many lengths the segment has, and whether one of them is a string's."""
-        sized_parts = [part for part in self.segment if part.length]
-        return len(sized_parts), any(part.element == "s" for part in sized_parts)
+    @property
+    def sized_parts(self) -> list[Part]:
+        """The parts of the segment that have a length."""
+        return [part for part in self.segment if part.length]
 
-    def _has_length(self) -> bool:
-        return any(part.length for part in self.segment)
-
-    def refuse_if(self, condition: str) -> None:
+    def reject_if(self, condition: str) -> None:
         """Reject the message if the condition holds, leaving it to the reference codec."""
-        with self.source.block(f"if {condition}:"):
-            self.source.line("raise Refused")
+        with self.source.open_block(f"if {condition}:"):
+            self.source.add_line("raise Refused")
 
-    def struct(self, node: nodes.Struct, target: str) -> None:
+    def write_struct(self, node: nodes.Struct, target: str) -> None:
         """Write an object's fields."""
-        self.refuse_if(f"type({target}) is not {self.class_name(node.name)}")
-        self.check(node, target)
-        self.fields(node, lambda field: f"{target}.{field.attribute}")
+        self.reject_if(f"type({target}) is not {self.bind_class(node.name)}")
+        for condition in self.iter_rejection_conditions(node, target):
+            self.reject_if(condition)
+        self.write_fields(node, lambda field: f"{target}.{field.attribute}")
 
-    def check(self, node: nodes.Struct, target: str) -> None:
-        """Reject an object with unknown tagged fields, or with a set, non-ignorable field that this version lacks."""
-        for condition in self.conditions(node, target):
-            self.refuse_if(condition)
+    def iter_rejection_conditions(self, node: nodes.Struct, target: str) -> Iterator[str]:
+        """Yield the conditions that reject an object.
 
-    def conditions(self, node: nodes.Struct, target: str) -> Iterator[str]:
-        """Yield the conditions under which an object is rejected."""
-        yield f"{target}.unknown_tagged_fields is not {self.source.use((), 'NO_TAGS')}"
+        They are unknown tagged fields, and each set, non-ignorable field that this version lacks.
+        """
+        yield f"{target}.unknown_tagged_fields is not {self.source.bind_global((), 'NO_TAGS')}"
         for absent in node.absent:
             if not absent.ignorable:
-                yield self.differs(f"{target}.{absent.attribute}", absent.default, absent.struct, absent.attribute)
+                yield self.format_is_not_default(
+                    f"{target}.{absent.attribute}", absent.default, struct_name=absent.struct, name=absent.attribute
+                )
 
-    def class_name(self, name: str) -> str:
+    def bind_class(self, name: str) -> str:
         """Return the name of the global that holds a struct's class."""
-        return self.source.use(self.classes[name])
+        return self.source.bind_global(self.classes[name])
 
-    def differs(self, value: str, default: nodes.Default, struct: str, name: str) -> str:
+    def format_is_not_default(self, value: str, default: nodes.Default, *, struct_name: str, name: str) -> str:
         """Return the condition that a value is not the default.
 
-        ``struct`` is the name of the field's struct type, if it has one, and ``name`` is the name of the field.
+        ``struct_name`` names the field's struct type, if it has one, and ``name`` is the name of the field.
         """
         match default:
             case nodes.Blank.EMPTY_ARRAY:
                 # A tuple is written like a list, so an empty one is a default too.
                 return f"{value} != [] and {value} != ()"
             case nodes.Blank.NEW_STRUCT:
-                default_struct = self.source.once(f"DEFAULT_{struct}", self.classes[struct])
+                default_struct = self.source.define_global(f"DEFAULT_{struct_name}", self.classes[struct_name])
                 return f"{value} != {default_struct}"
             case _:
                 return f"{value} != {literal(self.source, default, name)}"
 
-    def fields(self, node: nodes.Struct, place: Place) -> None:
+    def write_fields(self, node: nodes.Struct, place: Place) -> None:
         """Write the fields and the tag section."""
         for field in node.fields:
-            self.value(field.node, place(field), field.attribute)
+            self.write_value(field.node, place(field), field.attribute)
         if node.tags is not None:
             encoder_tags.tag_section(self, node.tags, place)
 
-    def value(self, node: nodes.Node, expression: str, name: str) -> None:
+    def write_value(self, node: nodes.Node, expression: str, name: str) -> None:
         """Write the value of an expression, which may be evaluated more than once."""
         match node:
             case nodes.Fixed():
@@ -250,120 +249,121 @@ class Writer:
             case nodes.NullableStruct():
                 self._write_nullable_struct(node, expression, name)
             case nodes.Struct():
-                inner = self.local(expression, name)
-                self.struct(node, inner)
+                inner = self.assign_local(expression, name)
+                self.write_struct(node, inner)
 
-    def local(self, expression: str, name: str) -> str:
+    def assign_local(self, expression: str, name: str) -> str:
         """Return a local variable with the expression's value: the expression itself if it is a name, or a new one."""
         if expression.isidentifier():
             return expression
-        local = self.source.fresh(name)
-        self.source.line(f"{local} = {expression}")
+        local = self.source.allocate_local(name)
+        self.source.add_line(f"{local} = {expression}")
         return local
 
     def _write_fixed(self, node: nodes.Fixed, expression: str, name: str) -> None:
         match node.scalar:
             case nodes.Scalar.UUID:
-                local = self.local(expression, name)
-                self.refuse_if(f"type({local}) is not {self.uuid_class()}")
-                self.fixed(CODES[nodes.Scalar.UUID], self.uuid_bytes(local))
+                local = self.assign_local(expression, name)
+                self.reject_if(f"type({local}) is not {self.bind_uuid_class()}")
+                self.add_fixed(CODES[nodes.Scalar.UUID], self.format_uuid_bytes(local))
             case nodes.Scalar.BOOL:
                 # ``struct`` would pack the truth value of any object.
-                self.refuse_if(f"type({expression}) is not bool")
-                self.fixed(CODES[nodes.Scalar.BOOL], expression)
+                self.reject_if(f"type({expression}) is not bool")
+                self.add_fixed(CODES[nodes.Scalar.BOOL], expression)
             case scalar:
-                self.fixed(CODES[scalar], expression)
+                self.add_fixed(CODES[scalar], expression)
 
-    def varints(self) -> str:
+    def bind_varints(self) -> str:
         """Return the name of the global table of varints."""
-        return self.source.use(runtime.varints, "varints")
+        return self.source.bind_global(runtime.varints, "varints")
 
     @staticmethod
-    def uuid_bytes(expression: str) -> str:
+    def format_uuid_bytes(expression: str) -> str:
         """Return an expression for the sixteen bytes of a UUID, which is faster than its property ``bytes``."""
         return f'{expression}.int.to_bytes(16, "big")'
 
-    def uuid_class(self) -> str:
+    def bind_uuid_class(self) -> str:
         """Return the name of the global that holds ``uuid.UUID``."""
-        return self.source.use(runtime.UUID)
+        return self.source.bind_global(runtime.UUID)
+
+    @contextmanager
+    def branch_on_null(
+        self, node: nodes.Text | nodes.Blob | nodes.Array, value: str, *, if_null: str, length: str
+    ) -> Iterator[None]:
+        """Make the lines of the ``with`` block skip a null value, if the node is nullable.
+
+        For null, the statement ``if_null`` runs instead, and the variable ``length`` gets the encoded length of null.
+        """
+        if not node.nullable:
+            yield
+            return
+        shift = int(node.compact)
+        with self.source.open_block(f"if {value} is None:"):
+            self.source.add_line(if_null)
+            self.source.add_line(f"{length} = {_NULL_LENGTH + shift}")
+        with self.source.open_block("else:"):
+            yield
 
     def _write_text(self, node: nodes.Text, expression: str, name: str) -> None:
         source = self.source
         shift = int(node.compact)
         # The table has a function for each combination of lengths, so a string shares its segment with no other length.
-        if self._has_length():
+        if self.sized_parts:
             self.flush()
-        value = self.local(expression, name) if node.nullable else expression
-        encoded = source.fresh(f"utf8_{name}")
-        length = source.fresh(f"n_{name}")
+        value = self.assign_local(expression, name) if node.nullable else expression
+        encoded = source.allocate_local(f"utf8_{name}")
+        length = source.allocate_local(f"n_{name}")
 
-        def encode() -> None:
+        with self.branch_on_null(node, value, if_null=f'{encoded} = b""', length=length):
             # As a function, and not as a method of the value, it rejects everything but strings. It also rejects single
             # surrogates, which the reference codec then writes.
-            source.line(f"{encoded} = {source.use(str.encode, 'utf8')}({value})")
-            source.line(f"{length} = {plus(f'len({encoded})', shift)}")
-
-        if node.nullable:
-            with source.block(f"if {value} is None:"):
-                source.line(f'{encoded} = b""')
-                source.line(f"{length} = {_NULL_LENGTH + shift}")
-            with source.block("else:"):
-                encode()
-        else:
-            encode()
+            source.add_line(f"{encoded} = {source.bind_global(str.encode, 'utf8')}({value})")
+            source.add_line(f"{length} = {plus(f'len({encoded})', shift)}")
         length_format = "B" if node.compact else "h"
-        self.sized(length_format, length=(length, shift), element="s", value=encoded)
+        self.add_sized(length_format, length=length, shift=shift, element="s", value=encoded)
 
     def _write_blob(self, node: nodes.Blob, expression: str, name: str) -> None:
         source = self.source
         shift = int(node.compact)
-        value = self.local(expression, name)
-        length = source.fresh(f"n_{name}")
+        value = self.assign_local(expression, name)
+        length = source.allocate_local(f"n_{name}")
 
-        def measure() -> None:
-            with source.block(f"if type({value}) is not bytes:"):
-                source.line(f"{value} = {source.use(runtime.blob)}({value})")
-            source.line(f"{length} = {plus(f'len({value})', shift)}")
+        with self.branch_on_null(node, value, if_null=f'{value} = b""', length=length):
+            with source.open_block(f"if type({value}) is not bytes:"):
+                source.add_line(f"{value} = {source.bind_global(runtime.blob)}({value})")
+            source.add_line(f"{length} = {plus(f'len({value})', shift)}")
 
-        if node.nullable:
-            with source.block(f"if {value} is None:"):
-                source.line(f'{value} = b""')
-                source.line(f"{length} = {_NULL_LENGTH + shift}")
-            with source.block("else:"):
-                measure()
-        else:
-            measure()
-        self.count(length, shift)
-        self.piece(value)
+        self.write_length(length, shift)
+        self.append_piece(value)
 
-    def count(self, length: str, shift: int) -> None:
+    def write_length(self, length: str, shift: int) -> None:
         """Write a length without its value, and end the segment."""
         is_compact = shift != 0
         if not is_compact:
-            self.fixed("i", length)
-        elif self.segment and not self._has_length():
+            self.add_fixed("i", length)
+        elif self.segment and not self.sized_parts:
             # One call packs the varint together with the fixed-size values before it.
             self.segment.append(Part("B", length=length, shift=shift))
         else:
             # A varint on its own needs no packing, and a second length would multiply the entries of the table.
             self.flush()
-            self.piece(f"{self.varints()}[{length}]")
+            self.append_piece(f"{self.bind_varints()}[{length}]")
         self.flush()
 
     def _write_nullable_struct(self, node: nodes.NullableStruct, expression: str, name: str) -> None:
         """Write the marker that says whether the struct is null, and then the struct unless it is."""
         source = self.source
-        value = self.local(expression, name)
+        value = self.assign_local(expression, name)
         # The pending values precede both branches, so they must be written outside them.
         self.flush()
         # The marker of a tagged struct is an unsigned varint, and any other is a signed byte.
         null_marker = b"\0" if node.tagged else b"\xff"
-        with source.block(f"if {value} is None:"):
-            self.piece(repr(null_marker))
-        with source.block("else:"):
+        with source.open_block(f"if {value} is None:"):
+            self.append_piece(repr(null_marker))
+        with source.open_block("else:"):
             present_marker = "1"
-            self.fixed("B", present_marker)
-            self.struct(node.struct, value)
+            self.add_fixed("B", present_marker)
+            self.write_struct(node.struct, value)
             self.flush()
 
 

@@ -3,8 +3,8 @@
 Numbers join the writer's *segment*: the consecutive values that one call of ``struct.pack`` encodes. Structs of fixed
 size are packed in one comprehension. All other arrays are written item by item.
 
-``writer.flush`` packs the segment and appends it to the output. ``writer.piece`` appends bytes directly. A segment
-cannot span a branch or a loop of the generated code, so it is flushed at their boundaries.
+``writer.flush`` packs the segment and appends it to the output. ``writer.append_piece`` appends bytes directly. A
+segment cannot span a branch or a loop of the generated code, so it is flushed at their boundaries.
 
 String arguments, such as ``value``, are fragments of the generated source. A message that the generated code rejects is
 passed to the slower reference codec, which encodes it or reports the error.
@@ -21,15 +21,13 @@ from kafkaproto.layout import nodes
 if TYPE_CHECKING:
     from kafkaproto.compiler.encoder import Writer
 
-_NULL_COUNT = -1
-
 _MAX_ARRAYS_PER_SEGMENT = 4
 """The limit for numeric arrays in a segment, since each combination of their lengths gets a function."""
 
 
 def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None:
     """Write the array that is the value of an expression."""
-    value = writer.local(expression, name)
+    value = writer.assign_local(expression, name)
     # A compact length is the count + 1.
     shift = int(node.compact)
     element = node.element
@@ -39,9 +37,9 @@ def array(writer: Writer, node: nodes.Array, expression: str, name: str) -> None
     elif node.nullable:
         writer.flush()
         null_length = b"\0" if node.compact else b"\xff\xff\xff\xff"
-        with writer.source.block(f"if {value} is None:"):
-            writer.piece(repr(null_length))
-        with writer.source.block("else:"):
+        with writer.source.open_block(f"if {value} is None:"):
+            writer.append_piece(repr(null_length))
+        with writer.source.open_block("else:"):
             _write_items(writer, element, value, shift)
     else:
         _write_items(writer, element, value, shift)
@@ -51,34 +49,25 @@ def _write_numbers(writer: Writer, node: nodes.Array, code: str, value: str) -> 
     """Add an array of numbers, each with the ``struct`` format ``code``, to the segment."""
     source = writer.source
     shift = int(node.compact)
-    encoded_length = source.fresh(f"n_{value}")
+    encoded_length = source.allocate_local(f"n_{value}")
 
-    def measure() -> None:
+    with writer.branch_on_null(node, value, if_null=f"{value} = ()", length=encoded_length):
         _check_list(writer, value)
-        source.line(f"{encoded_length} = {plus(f'len({value})', shift)}")
-
-    if node.nullable:
-        with source.block(f"if {value} is None:"):
-            source.line(f"{value} = ()")
-            source.line(f"{encoded_length} = {_NULL_COUNT + shift}")
-        with source.block("else:"):
-            measure()
-    else:
-        measure()
+        source.add_line(f"{encoded_length} = {plus(f'len({value})', shift)}")
 
     # Each combination of lengths in a segment gets a function, and the lengths of strings vary too much to combine.
-    length_count, has_string = writer.lengths()
-    if has_string or length_count >= _MAX_ARRAYS_PER_SEGMENT:
+    has_string = any(part.element == "s" for part in writer.sized_parts)
+    if has_string or len(writer.sized_parts) >= _MAX_ARRAYS_PER_SEGMENT:
         writer.flush()
     # An unsigned byte or an int32. The byte is replaced at run time if the varint needs more than one.
     length_format = "B" if node.compact else "i"
-    writer.sized(length_format, length=(encoded_length, shift), element=code, value=f"*{value}")
+    writer.add_sized(length_format, length=encoded_length, shift=shift, element=code, value=f"*{value}")
 
 
 def _check_list(writer: Writer, value: str) -> None:
     """Emit the check that rejects anything but a list or a tuple. A plain list passes without a call."""
-    with writer.source.block(f"if type({value}) is not list:"):
-        writer.source.line(f"{value} = {writer.source.use(runtime.sequence)}({value})")
+    with writer.source.open_block(f"if type({value}) is not list:"):
+        writer.source.add_line(f"{value} = {writer.source.bind_global(runtime.sequence)}({value})")
 
 
 def _write_items(
@@ -87,18 +76,18 @@ def _write_items(
     """Write the length and the items of an array that is not null."""
     source = writer.source
     _check_list(writer, value)
-    encoded_length = source.fresh(f"n_{value}")
-    source.line(f"{encoded_length} = {plus(f'len({value})', shift)}")
-    writer.count(encoded_length, shift)
-    item = source.fresh(singular(value))
+    encoded_length = source.allocate_local(f"n_{value}")
+    source.add_line(f"{encoded_length} = {plus(f'len({value})', shift)}")
+    writer.write_length(encoded_length, shift)
+    item = source.allocate_local(singular(value))
     if isinstance(element, nodes.Struct) and _has_constant_size(element):
         _pack_constant_size_items(writer, element, value, item=item, count=plus(encoded_length, -shift))
         return
-    with source.block(f"for {item} in {value}:"):
+    with source.open_block(f"for {item} in {value}:"):
         if isinstance(element, nodes.Struct):
-            writer.struct(element, item)
+            writer.write_struct(element, item)
         else:
-            writer.value(element, expression=item, name=item)
+            writer.write_value(element, expression=item, name=item)
         writer.flush()
 
 
@@ -116,9 +105,9 @@ def _pack_constant_size_items(writer: Writer, node: nodes.Struct, value: str, *,
     sets a non-ignorable field that this version lacks.
     """
     source = writer.source
-    packed = source.fresh(f"packed_{value}")
-    requirements = [f"type({item}) is {writer.class_name(node.name)}"]
-    requirements += [f"not ({condition})" for condition in writer.conditions(node, item)]
+    packed = source.allocate_local(f"packed_{value}")
+    requirements = [f"type({item}) is {writer.bind_class(node.name)}"]
+    requirements += [f"not ({condition})" for condition in writer.iter_rejection_conditions(node, item)]
     item_format = ""
     values = []
     for field in node.fields:
@@ -127,18 +116,18 @@ def _pack_constant_size_items(writer: Writer, node: nodes.Struct, value: str, *,
         item_format += CODES[field.node.scalar]
         match field.node.scalar:
             case nodes.Scalar.UUID:
-                requirements.append(f"type({expression}) is {writer.uuid_class()}")
-                expression = writer.uuid_bytes(expression)
+                requirements.append(f"type({expression}) is {writer.bind_uuid_class()}")
+                expression = writer.format_uuid_bytes(expression)
             case nodes.Scalar.BOOL:
                 requirements.append(f"type({expression}) is bool")
         values.append(expression)
     if node.tags is not None:
         # A pad byte is zero, which is the number of tagged fields.
         item_format += "x"
-    source.line(f"{packed} = [")
-    source.line(f"    {source.packer(item_format)}({', '.join(values)})")
-    source.line(f"    for {item} in {value}")
-    source.line(f"    if {' and '.join(requirements)}")
-    source.line("]")
-    writer.refuse_if(f"len({packed}) != {count}")
-    writer.pieces(packed)
+    source.add_line(f"{packed} = [")
+    source.add_line(f"    {source.define_pack(item_format)}({', '.join(values)})")
+    source.add_line(f"    for {item} in {value}")
+    source.add_line(f"    if {' and '.join(requirements)}")
+    source.add_line("]")
+    writer.reject_if(f"len({packed}) != {count}")
+    writer.append_pieces(packed)

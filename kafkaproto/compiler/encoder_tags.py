@@ -2,8 +2,8 @@
 
 A *tag section* ends each struct of a flexible version: a count, then the tag, size and value of each tagged field.
 
-``writer.fixed`` queues a value with its ``struct`` format, and ``writer.flush`` packs the queue into the output.
-``writer.piece`` appends bytes directly, so the queue must be flushed before it.
+``writer.add_fixed`` queues a value with its ``struct`` format, and ``writer.flush`` packs the queue into the output.
+``writer.append_piece`` appends bytes directly, so the queue must be flushed before it.
 """
 
 from __future__ import annotations
@@ -26,28 +26,30 @@ def tag_section(writer: Writer, section: nodes.TagSection, place: Place) -> None
     source = writer.source
     if not section.fields:
         # A pad byte is zero, which is the number of tagged fields.
-        writer.fixed("x")
+        writer.add_fixed("x")
         return
     # The count is written as one byte. TooDeep leaves a larger section to the reference codec.
     if len(section.fields) > MOST_TAGS:
         raise TooDeep
 
     # The count precedes the fields, so they are collected in a buffer until it is known.
-    count = source.fresh("tags")
-    buffer = source.fresh("tagged")
-    source.line(f"{count} = 0")
-    source.line(f'{buffer} = b""')
+    count = source.allocate_local("tags")
+    buffer = source.allocate_local("tagged")
+    source.add_line(f"{count} = 0")
+    source.add_line(f'{buffer} = b""')
     for tagged_field in section.fields:
         field = tagged_field.field
-        value = writer.local(place(field), field.attribute)
-        is_set = writer.differs(value, field.default, nodes.find_struct_name(field.node), field.attribute)
-        with source.block(f"if {is_set}:"):
-            source.line(f"{count} += 1")
+        value = writer.assign_local(place(field), field.attribute)
+        is_set = writer.format_is_not_default(
+            value, field.default, struct_name=nodes.find_struct_name(field.node), name=field.attribute
+        )
+        with source.open_block(f"if {is_set}:"):
+            source.add_line(f"{count} += 1")
             _write_tagged_field(writer, tagged_field, value, buffer)
-    writer.fixed("B", count)
+    writer.add_fixed("B", count)
     writer.flush()
-    with source.block(f"if {count}:"):
-        writer.piece(buffer)
+    with source.open_block(f"if {count}:"):
+        writer.append_piece(buffer)
 
 
 def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: str, buffer: str) -> None:
@@ -55,13 +57,13 @@ def _write_tagged_field(writer: Writer, tagged_field: nodes.TaggedField, value: 
     source = writer.source
     node = tagged_field.field.node
     head = runtime.varints[tagged_field.tag]
-    # The size precedes the value, so `joined` diverts the value from the output into the expression ``writer.result``.
-    with writer.joined():
-        writer.value(node, value, tagged_field.field.attribute)
+    # The size precedes the value, so the value is diverted from the output into ``writer.bytes_expression``.
+    with writer.collect_bytes():
+        writer.write_value(node, value, tagged_field.field.attribute)
     if isinstance(node, nodes.Fixed):
         head += runtime.varints[node.scalar.size]
-        source.line(f"{buffer} += {head!r} + {writer.result}")
+        source.add_line(f"{buffer} += {head!r} + {writer.bytes_expression}")
     else:
-        piece = source.fresh(f"piece_{tagged_field.field.attribute}")
-        source.line(f"{piece} = {writer.result}")
-        source.line(f"{buffer} += {head!r} + {writer.varints()}[len({piece})] + {piece}")
+        piece = source.allocate_local(f"piece_{tagged_field.field.attribute}")
+        source.add_line(f"{piece} = {writer.bytes_expression}")
+        source.add_line(f"{buffer} += {head!r} + {writer.bind_varints()}[len({piece})] + {piece}")

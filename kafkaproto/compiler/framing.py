@@ -26,9 +26,6 @@ unpack and pack the ``struct`` format ``>iih``, in which ``i`` is an int32 and `
 
 The functions raise an exception for invalid input, and the decoder also for a header with tagged fields. The caller
 then handles header and body separately.
-
-In the generators, ``source.line`` emits a line, ``source.fresh`` returns an unused name for a local variable, and
-``source.use`` makes an object a global of the generated function and returns its name.
 """
 
 from __future__ import annotations
@@ -55,33 +52,33 @@ class Framed(NamedTuple):
 
 def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
     """Write ``decode_frame(data)``, which returns a ``holder``: a ``Request`` or a ``Response``."""
-    with source.function("decode_frame(data)"):
+    with source.open_function("decode_frame(data)"):
         reader = Reader(source, framed.classes)
-        # On exit, `measured` prepends the setup lines that the block turned out to need, such as ``size = len(data)``.
-        with reader.measured():
-            source.line("o = 0")
-            length = source.fresh("frame_length")
-            header = source.fresh("header")
-            body = source.fresh("message")
+        # The prologue has the setup lines that the block turned out to need, such as ``size = len(data)``.
+        with reader.collect_prologue():
+            source.add_line("o = 0")
+            length = source.allocate_local("frame_length")
+            header = source.allocate_local("header")
+            body = source.allocate_local("message")
 
             # The run queues consecutive fixed-size fields, so that one call unpacks them. The int32 length is first.
-            reader.run.append(("i", length))
-            # `then` delays the check until the run is unpacked. The length does not count its own 4 bytes.
-            reader.then(lambda: reader.refuse_if(f"{length} != len(data) - 4"))
-            # `late_tags` assumes that the header has no tagged fields and checks that afterwards, so that the run can
-            # continue into the body.
-            reader.struct(framed.header.root, header, late_tags=True)
-            reader.struct(framed.body.root, body)
+            reader.add_to_run("i", length)
+            # The length does not count its own 4 bytes.
+            reader.call_after_run(lambda: reader.reject_if(f"{length} != len(data) - 4"))
+            # The header is assumed to have no tagged fields, which is checked afterwards, so that the run can continue
+            # into the body.
+            reader.read_struct(framed.header.root, header, reject_tags=True)
+            reader.read_struct(framed.body.root, body)
             # Unpack the fields that are still queued.
             reader.flush()
 
-            frame = source.fresh("frame")
-            source.line(f"{frame} = new({source.use(holder)})")
-            source.line(f"{frame}.header = {header}")
-            source.line(f"{frame}.header_version = {framed.header.version}")
-            source.line(f"{frame}.body = {body}")
-            source.line(f"{frame}.trailing = {reader.left}")
-            source.line(f"return {frame}")
+            frame = source.allocate_local("frame")
+            source.add_line(f"{frame} = new({source.bind_global(holder)})")
+            source.add_line(f"{frame}.header = {header}")
+            source.add_line(f"{frame}.header_version = {framed.header.version}")
+            source.add_line(f"{frame}.body = {body}")
+            source.add_line(f"{frame}.trailing = {reader.remaining_bytes}")
+            source.add_line(f"return {frame}")
 
 
 def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]) -> None:
@@ -91,23 +88,23 @@ def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]
     parameter of the function.
     """
     parameters = [value for value in values.values() if value.isidentifier()]
-    with source.function(f"encode_frame({', '.join(['message', *parameters])})"):
+    with source.open_function(f"encode_frame({', '.join(['message', *parameters])})"):
         # Reserve the names of the parameters, so that no local variable gets one.
         for name in parameters:
-            source.fresh(name)
-        message = source.fresh("message")
+            source.allocate_local(name)
+        message = source.allocate_local("message")
         writer = Writer(source, framed.classes)
-        # On exit, `joined` sets ``writer.result`` to the expression for all bytes that the block wrote.
-        with writer.joined():
+        # On exit, ``writer.bytes_expression`` is the expression for all bytes that the block wrote.
+        with writer.collect_bytes():
             # A placeholder for the int32 length, which the writer either fills in or drops.
-            writer.fixed("i", FRAME_LENGTH)
-            writer.fields(framed.header.root, lambda field: values[field.attribute])
-            writer.struct(framed.body.root, message)
-        if writer.framed:
+            writer.add_fixed("i", FRAME_LENGTH)
+            writer.write_fields(framed.header.root, lambda field: values[field.attribute])
+            writer.write_struct(framed.body.root, message)
+        if writer.has_frame_length:
             # The writer filled in the length: one call packs the frame, and its size is known before that call.
-            source.line(f"return {writer.result}")
+            source.add_line(f"return {writer.bytes_expression}")
         else:
-            frame = source.fresh("frame")
+            frame = source.allocate_local("frame")
             # The writer dropped the placeholder, so measure the encoded bytes and prepend their length.
-            source.line(f"{frame} = {writer.result}")
-            source.line(f"return {source.packer('i')}(len({frame})) + {frame}")
+            source.add_line(f"{frame} = {writer.bytes_expression}")
+            source.add_line(f"return {source.define_pack('i')}(len({frame})) + {frame}")

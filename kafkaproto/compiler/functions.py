@@ -60,7 +60,7 @@ def source_of(layout: Layout, classes: Classes) -> str:
     for write in (write_reader, write_writer):
         source = Source()
         write(source, layout, classes)
-        parts.append(source.text())
+        parts.append(source.render())
     return "\n\n".join(parts)
 
 
@@ -68,7 +68,7 @@ def _compile(name: str, title: str, write: Callable[[Source], None]) -> Function
     source = Source()
     try:
         write(source)
-        return source.compiled(title)[name]
+        return source.compile(title)[name]
     # Python raises SyntaxError for source that exceeds its own limit of nested blocks.
     except (TooDeep, SyntaxError):
         return None

@@ -1,6 +1,6 @@
 """Builds the source of compiled functions: their lines, their variables, and the objects that they use as globals.
 
-A parameter named ``form`` is a format of the module ``struct`` without the byte order, which is always big endian. For
+A ``struct_format`` is a format of the module ``struct`` without the byte order, which is always big endian. For
 example, ``ih`` is an int32 followed by an int16.
 """
 
@@ -46,7 +46,7 @@ The encoder writes their count as one byte. The decoder has an ``elif`` branch f
 """
 
 _RESERVED = frozenset(vars(builtins)) | frozenset(vars(runtime)) | {"data", "o", "d", "size"}
-"""The names that `Source.fresh` avoids. Generated decoders use the last four for their input and position."""
+"""The names that `Source.allocate_local` avoids. Generated decoders use the last four for their input and position."""
 
 
 class TooDeep(Exception):  # noqa: N818 - a decision, not an error
@@ -84,7 +84,7 @@ class Source:
 
     def __init__(self) -> None:
         self.lines: list[str] = []
-        self.names: dict[str, object] = {"MALFORMED": JAVA_MALFORMED, "Refused": Refused, "new": object.__new__}
+        self.globals: dict[str, object] = {"MALFORMED": JAVA_MALFORMED, "Refused": Refused, "new": object.__new__}
         """The globals of the functions.
 
         ``MALFORMED`` names the error handler that replaces invalid UTF-8 as Java does. ``Refused`` is raised to reject
@@ -98,40 +98,40 @@ class Source:
         self._local_names: dict[str, int] = {}
         """The current function's variables, each with the highest suffix that it has been given."""
 
-    def line(self, text: str) -> None:
+    def add_line(self, text: str) -> None:
         """Add a line, which is indented as deep as the current block."""
         self.lines.append("    " * self._depth + text)
 
     @contextmanager
-    def block(self, head: str) -> Iterator[None]:
+    def open_block(self, head: str) -> Iterator[None]:
         """Add ``head``, and indent below it what is written inside the ``with`` block."""
         if self._depth > _MAX_BLOCK_DEPTH:
             raise TooDeep
-        self.line(head)
+        self.add_line(head)
         self._depth += 1
         line_count = len(self.lines)
         yield
         if len(self.lines) == line_count:
-            self.line("pass")
+            self.add_line("pass")
         self._depth -= 1
 
     @contextmanager
-    def function(self, head: str) -> Iterator[None]:
+    def open_function(self, head: str) -> Iterator[None]:
         """Write a separate function inside the ``with`` block. It may be begun while another function is written."""
         outer_function = (self.lines, self._depth, self._local_names)
         self.lines = []
         self._depth = 0
         self._local_names = {}
-        with self.block(f"def {head}:"):
+        with self.open_block(f"def {head}:"):
             yield
         self.functions.append(self.lines)
         self.lines, self._depth, self._local_names = outer_function
 
-    def text(self) -> str:
+    def render(self) -> str:
         """Return the source of all functions."""
         return "\n\n\n".join("\n".join(lines) for lines in self.functions) + "\n"
 
-    def fresh(self, name: str) -> str:
+    def allocate_local(self, name: str) -> str:
         """Return an unused name for a local variable: this name, or this name with a numeric suffix."""
         suffix = self._local_names.get(name, 1)
         candidate = name if suffix == 1 else f"{name}_{suffix}"
@@ -143,48 +143,51 @@ class Source:
         return candidate
 
     def _is_unused(self, name: str) -> bool:
-        is_taken = name in self._local_names or name in self.names
+        is_taken = name in self._local_names or name in self.globals
         return not is_taken and name not in _RESERVED and not keyword.iskeyword(name)
 
-    def use(self, thing: Any, name: str = "") -> str:
-        """Return the name of the global that holds ``thing``, such as a runtime function or a message class."""
-        name = name or thing.__name__
+    def bind_global(self, value: Any, name: str = "") -> str:
+        """Return the name of the global that holds ``value``, such as a runtime function or a message class."""
+        name = name or value.__name__
         suffix = 1
         candidate = name
-        while candidate in self.names and self.names[candidate] is not thing:
+        while candidate in self.globals and self.globals[candidate] is not value:
             suffix += 1
             candidate = f"{name}_{suffix}"
-        self.names[candidate] = thing
+        self.globals[candidate] = value
         return candidate
 
-    def once(self, name: str, make: Callable[[], object]) -> str:
+    def define_global(self, name: str, make: Callable[[], object]) -> str:
         """Define a global unless it exists, and return its name, which must encode everything that it depends on."""
-        if name not in self.names:
-            self.names[name] = make()
+        if name not in self.globals:
+            self.globals[name] = make()
         return name
 
-    def reader(self, form: str) -> str:
+    def define_unpack(self, struct_format: str) -> str:
         """Return the name of a function that unpacks this format at an offset."""
-        return self.once(f"READ_{encode_format_as_name(form)}", lambda: Struct(f">{form}").unpack_from)
+        name = f"READ_{encode_format_as_name(struct_format)}"
+        return self.define_global(name, lambda: Struct(f">{struct_format}").unpack_from)
 
-    def each(self, form: str) -> str:
+    def define_iter_unpack(self, struct_format: str) -> str:
         """Return the name of a function that unpacks this format repeatedly, up to the end of the data."""
-        return self.once(f"EACH_{encode_format_as_name(form)}", lambda: Struct(f">{form}").iter_unpack)
+        name = f"EACH_{encode_format_as_name(struct_format)}"
+        return self.define_global(name, lambda: Struct(f">{struct_format}").iter_unpack)
 
-    def packer(self, form: str) -> str:
+    def define_pack(self, struct_format: str) -> str:
         """Return the name of a function that packs this format."""
-        return self.once(f"PACK_{encode_format_as_name(form)}", lambda: Struct(f">{form}").pack)
+        name = f"PACK_{encode_format_as_name(struct_format)}"
+        return self.define_global(name, lambda: Struct(f">{struct_format}").pack)
 
-    def compiled(self, title: str) -> dict[str, FunctionType]:
+    def compile(self, title: str) -> dict[str, FunctionType]:
         """Compile the source, and return the functions by name."""
-        namespace = dict(self.names)
-        exec(compile(self.text(), f"<kafkaproto {title}>", "exec", dont_inherit=True), namespace)
+        namespace = dict(self.globals)
+        exec(compile(self.render(), f"<kafkaproto {title}>", "exec", dont_inherit=True), namespace)
         return cast("dict[str, FunctionType]", namespace)
 
 
-def encode_format_as_name(form: str) -> str:
+def encode_format_as_name(struct_format: str) -> str:
     """Return a ``struct`` format as part of an identifier. Only the code of a boolean is not a letter or digit."""
-    return form.replace("?", "o")
+    return struct_format.replace("?", "o")
 
 
 def literal(source: Source, value: object, name: str) -> str:
@@ -194,4 +197,4 @@ def literal(source: Source, value: object, name: str) -> str:
     # Infinity and NaN have no literal.
     if isinstance(value, float) and math.isfinite(value):
         return repr(value)
-    return source.use(value, f"DEFAULT_{name}")
+    return source.bind_global(value, f"DEFAULT_{name}")
