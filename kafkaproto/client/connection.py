@@ -29,7 +29,6 @@ from kafkaproto.client.errors import (
     UnsupportedByServerError,
 )
 from kafkaproto.client.tls import raise_refusal
-from kafkaproto.client.version_choice import find_pinned_version
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import record_request
 from kafkaproto.errors import DecodeError, KafkaProtoError, UnsupportedVersionError
@@ -160,17 +159,20 @@ class Connection:
             raise UnsupportedByServerError(self.address, api, reason)
         return range(lowest, highest + 1)
 
-    async def request(self, message: Message, answer: type[R], deadline: float = float("inf")) -> R:
+    async def request(
+        self, message: Message, answer: type[R], deadline: float = float("inf"), *, version: int | None = None
+    ) -> R:
         """Send a request, and return its response as an instance of the class ``answer``.
 
-        The request is sent in the highest common version, unless `pin_version` has set another.
+        Without ``version``, the request is sent in the highest common version.
 
         Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
         version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
-        version = find_pinned_version(type(message))
         if version is None:
             version = self.version_of(type(message))
+        else:
+            self.require_version(type(message), version)
 
         async with self._lock:
             await self._authenticate(deadline)

@@ -37,7 +37,7 @@ from kafkaproto.client.errors import (
 )
 from kafkaproto.client.leader import LeaderFinder
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
-from kafkaproto.client.version_choice import choose_version, pin_version
+from kafkaproto.client.version_choice import choose_version
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.client.write_journal import SETUP_APIS, find_written_api
 from kafkaproto.event_loops import require_trio
@@ -159,17 +159,10 @@ class RequestRouter:
                 connection = await self._connect_for_writing(deadline)
             else:
                 connection = await self._connect_to_listed(node, deadline)
-            if version is None:
-                lowest = connection.list_common_versions(type(message))[0]
-                # A program may override ``version_of`` to limit the version.
-                highest = connection.version_of(type(message))
-                chosen_version = choose_version(message, range(min(lowest, highest), highest + 1))
-            else:
-                connection.require_version(type(message), version)
-                chosen_version = version
-
-            with pin_version(type(message), chosen_version):
-                return await self._send_on(connection, message, answer, deadline)
+            chosen_version = version
+            if chosen_version is None:
+                chosen_version = choose_version(message, connection.list_common_versions(type(message)))
+            return await self._send_on(connection, message, answer, deadline, version=chosen_version)
 
         return await self._call_with_retries(attempt, final=final, writes=find_written_api(message))
 
@@ -185,6 +178,8 @@ class RequestRouter:
         response_class: type[R],
         deadline: float,
         results_field: str = "",
+        *,
+        version: int | None = None,
     ) -> R:
         """Send a request once, and raise ``AdminError`` for a top-level error.
 
@@ -192,7 +187,7 @@ class RequestRouter:
         """
         if find_written_api(message):
             self._require_verified(connection)
-        response = await connection.request(message, response_class, deadline)
+        response = await connection.request(message, response_class, deadline, version=version)
 
         api = message.NAME.removesuffix("Request")
         results = getattr(response, results_field, ())

@@ -8,39 +8,12 @@ A *layout* has the fields of one version of a message, with their order and enco
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
-from contextvars import ContextVar
+from collections.abc import Sequence
 
 from kafkaproto.errors import UnsupportedVersionError
 from kafkaproto.layout import nodes
 from kafkaproto.message_codec import codec_of
 from kafkaproto.messages.base import Message, Struct
-
-_pinned: ContextVar[tuple[type[Message], int] | None] = ContextVar("pinned_version", default=None)
-
-
-@contextmanager
-def pin_version(request: type[Message], version: int) -> Iterator[None]:
-    """Make this task's connections send requests of this class in this version.
-
-    The version is not an argument of ``Connection.request``, because programs override and patch that method with its
-    released signature.
-    """
-    token = _pinned.set((request, version))
-    try:
-        yield
-    finally:
-        _pinned.reset(token)
-
-
-def find_pinned_version(request: type[Message]) -> int | None:
-    """Return the version that `pin_version` has set for this request class, or ``None``."""
-    pinned = _pinned.get()
-    if pinned is None:
-        return None
-    pinned_request, version = pinned
-    return version if pinned_request is request else None
 
 
 def choose_version(message: Message, versions: Sequence[int]) -> int:

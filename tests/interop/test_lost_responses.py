@@ -21,8 +21,8 @@ def losing_first_response():
     send_request = Connection.request
     attempts = []
 
-    async def send_and_lose_first_response(connection, message, *arguments):
-        response = await send_request(connection, message, *arguments)
+    async def send_and_lose_first_response(connection, message, *arguments, **options):
+        response = await send_request(connection, message, *arguments, **options)
         if not message.NAME.startswith("Unregister"):
             return response
         attempts.append(message)

@@ -76,8 +76,8 @@ def losing_first_responses():
     request = Connection.request
     lost_apis = []
 
-    async def send(self, message, *arguments):
-        response = await request(self, message, *arguments)
+    async def send(self, message, *arguments, **options):
+        response = await request(self, message, *arguments, **options)
         api = message.NAME.removesuffix("Request")
         if api in WRITE_APIS and api not in lost_apis:
             lost_apis.append(api)

@@ -24,12 +24,19 @@ logger = logging.getLogger("mockcontroller.server")
 
 
 async def send_request(
-    settings: Mapping[str, str], host: str, port: int, seconds: float, request: Message, answer: type[M]
+    settings: Mapping[str, str],
+    host: str,
+    port: int,
+    seconds: float,
+    request: Message,
+    answer: type[M],
+    *,
+    version: int | None = None,
 ) -> M | None:
     """Send a request to a node, and return its response of the class ``answer``.
 
-    ``settings`` are Kafka client properties. Returns ``None`` if the request fails, or if no response arrives within
-    ``seconds``.
+    ``settings`` are Kafka client properties. The default ``version`` is the highest common one. Returns ``None`` if the
+    request fails, or if no response arrives within ``seconds``.
     """
     address = Address(host, port)
     with trio.move_on_after(seconds):
@@ -39,7 +46,7 @@ async def send_request(
                 open_stream, address, config, lambda stream: Connection(stream, address, config)
             )
             try:
-                return await connection.request(request, answer)
+                return await connection.request(request, answer, version=version)
             finally:
                 await connection.aclose()
         except (AuthenticationError, ConfigError) as error:

@@ -346,3 +346,20 @@ async def test_requests_of_several_tasks_take_turns(connect: Opener) -> None:
             nursery.start_soon(unregister, controller_id)
     assert codes == [ErrorCode.CONTROLLER_ID_NOT_REGISTERED, ErrorCode.INVALID_REQUEST, ErrorCode.NONE]
     assert [request.correlation_id for request in node.received] == [0, 1, 2, 3]
+
+
+async def test_request_is_sent_in_the_given_version(connect: Opener) -> None:
+    node = ScriptedNode()
+    connection = await connect(node)
+    await connection.handshake()
+    await connection.request(ApiVersionsRequest(), ApiVersionsResponse, version=1)
+    assert node.received[-1].api_version == 1
+
+
+async def test_request_in_a_version_that_the_node_lacks_is_not_sent(connect: Opener) -> None:
+    node = ScriptedNode()
+    connection = await connect(node)
+    await connection.handshake()
+    with pytest.raises(UnsupportedByServerError, match="version 9 was requested"):
+        await connection.request(DescribeClusterRequest(), DescribeClusterResponse, version=9)
+    assert [request.api_key for request in node.received] == [ApiKey.API_VERSIONS]

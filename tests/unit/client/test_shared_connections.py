@@ -37,11 +37,11 @@ def close_before_request(monkeypatch, number):
     numbers = itertools.count(1)
     closed = []
 
-    async def request(connection, *arguments):
+    async def request(connection, *arguments, **options):
         if next(numbers) == number:
             closed.append(connection)
             await connection.aclose()
-        return await send(connection, *arguments)
+        return await send(connection, *arguments, **options)
 
     monkeypatch.setattr(Connection, "request", request)
     return closed

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.client.version_choice import choose_version, find_pinned_version, pin_version
+from kafkaproto.client.version_choice import choose_version
 from kafkaproto.messages import DeleteTopicsRequest, FetchRequest
 from kafkaproto.messages.fetch_request import FetchTopic, ReplicaState
 
@@ -28,9 +28,3 @@ FETCH_VERSIONS = range(4, 18)
 )
 def test_highest_lossless_version_is_chosen_or_else_the_highest(message, versions, chosen):
     assert choose_version(message, versions) == chosen
-
-
-def test_version_is_pinned_only_inside_the_context():
-    with pin_version(FetchRequest, version=12):
-        assert find_pinned_version(FetchRequest) == 12
-    assert find_pinned_version(FetchRequest) is None

@@ -82,7 +82,7 @@ class SimulatedBroker(DirectClient):
             self.append(topic, [marker], control=True, transactional=True, **_PRODUCER)
         self._transaction_starts.clear()
 
-    async def request(self, _broker, request, _response_class, _accept=()):
+    async def request(self, _broker, request, _response_class, _accept=(), *, version=None):
         await trio.lowlevel.checkpoint()
         return self.respond(request)
 

@@ -64,19 +64,25 @@ class DirectClient:
         return self.get_topic(name).partitions[index].leader
 
     async def request(
-        self, broker: int | Callable[[], int], request: Message, response_class: type[M], accept: Collection[int] = ()
+        self,
+        broker: int | Callable[[], int],
+        request: Message,
+        response_class: type[M],
+        accept: Collection[int] = (),
+        *,
+        version: int | None = None,
     ) -> M:
         """Send a request, and retry until the response has no error codes other than those in ``accept``.
 
-        ``broker`` is a broker id, or a function that returns the id before each try. Raises `ClusterStateError` for an
-        error that is not retriable.
+        ``broker`` is a broker id, or a function that returns the id before each try. The default ``version`` is the
+        highest common one. Raises `ClusterStateError` for an error that is not retriable.
         """
         api = request.NAME.removesuffix("Request")
         outcome = "no response"
         with trio.move_on_after(TIMEOUT_S):
             while True:
                 broker_id = broker if isinstance(broker, int) else broker()
-                response = await self._send(broker_id, request, response_class)
+                response = await self._send(broker_id, request, response_class, version)
                 if response is not None:
                     codes = set(errors_of(response)) - {ErrorCode.NONE, *accept}
                     if not codes:
@@ -103,9 +109,10 @@ class DirectClient:
                     raise TimeoutError(f"broker {broker_id} has not applied the metadata after {TIMEOUT_S:g} s")
                 await trio.sleep(POLL_S)
 
-    async def _send(self, broker_id: int, request: Message, response_class: type[M]) -> M | None:
+    async def _send(self, broker_id: int, request: Message, response_class: type[M], version: int | None) -> M | None:
         self.check_brokers()
         registration = self.image.brokers.get(broker_id)
         if registration is None:
             return None
-        return await send_request(self._settings, *find_address(registration), TIMEOUT_S, request, response_class)
+        host, port = find_address(registration)
+        return await send_request(self._settings, host, port, TIMEOUT_S, request, response_class, version=version)

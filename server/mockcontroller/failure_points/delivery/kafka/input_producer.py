@@ -8,7 +8,6 @@ from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING
 
-from kafkaproto.client.version_choice import pin_version
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import (
     AddPartitionsToTxnRequest,
@@ -113,8 +112,7 @@ class InputProducer:
             v3_and_below_producer_epoch=identity.producer_epoch,
             v3_and_below_topics=topics,
         )
-        with pin_version(AddPartitionsToTxnRequest, _TRANSACTION_VERSION):
-            await self._client.request(coordinator_id, addition, AddPartitionsToTxnResponse)
+        await self._client.request(coordinator_id, addition, AddPartitionsToTxnResponse, version=_TRANSACTION_VERSION)
         yield
         commit = EndTxnRequest(
             transactional_id=_TRANSACTIONAL_ID,
@@ -122,8 +120,7 @@ class InputProducer:
             producer_epoch=identity.producer_epoch,
             committed=True,
         )
-        with pin_version(EndTxnRequest, _TRANSACTION_VERSION):
-            await self._client.request(coordinator_id, commit, EndTxnResponse)
+        await self._client.request(coordinator_id, commit, EndTxnResponse, version=_TRANSACTION_VERSION)
 
     async def _find_coordinator(self) -> int:
         if self._transactional_id is None:
@@ -150,8 +147,9 @@ class InputProducer:
             transactional_id=self._transactional_id, acks=ACKS_ALL, timeout_ms=_TIMEOUT_MS, topic_data=[data]
         )
         find_leader = partial(self._client.find_leader, name, index)
-        with pin_version(ProduceRequest, _PRODUCE_VERSION):
-            response = await self._client.request(find_leader, request, ProduceResponse, [ErrorCode.MESSAGE_TOO_LARGE])
+        response = await self._client.request(
+            find_leader, request, ProduceResponse, [ErrorCode.MESSAGE_TOO_LARGE], version=_PRODUCE_VERSION
+        )
         result = response.responses[0].partition_responses[0]
         if not result.error_code:
             self._sequences[name, index] += len(batch)
