@@ -76,10 +76,6 @@ class MetadataObserver(QuorumAdmin):
         """The id of the last known leader, or -1."""
         return self._discovery.book.leader_id
 
-    @leader_id.setter
-    def leader_id(self, leader_id: int) -> None:
-        self._discovery.book.leader_id = leader_id
-
     async def ask_leader(self, ask: Callable[[Connection, float], Awaitable[T]]) -> T:
         """Call ``ask`` with a connection to the leader and the deadline, and retry like any other call."""
 

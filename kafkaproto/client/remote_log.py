@@ -17,7 +17,6 @@ import trio
 from kafkaproto.client import AdminError, ClientConfig
 from kafkaproto.client.committed_batches import StalledReadError, read_committed
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo
@@ -60,7 +59,6 @@ class LiveCluster:
 def read_cluster(
     bootstrap: str,
     *,
-    brokers: bool = False,
     codec: SchemaSet | None = None,
     config: ClientConfig | None = None,
     report: Callable[[Progress], None] | None = None,
@@ -69,21 +67,16 @@ def read_cluster(
 ) -> LiveCluster:
     """Read the committed metadata from the leader, which any of the ``bootstrap`` addresses reports.
 
-    The addresses are those of controllers, or with ``brokers`` those of brokers. ``say`` is called with the reason for
-    each retry. This blocks, and must not be called in a trio run. Raises ``ClientError`` if the cluster cannot be read,
-    and ``LoadError`` if a record cannot be replayed.
+    The addresses are those of controllers. ``say`` is called with the reason for each retry. This blocks, and must not
+    be called in a trio run. Raises ``ClientError`` if the cluster cannot be read, and ``LoadError`` if a record cannot
+    be replayed.
     """
     config = config or ClientConfig()
     on_retry = report_retries(say, config)
     consumer = ImageConsumer(Path(bootstrap), codec or SchemaSet.bundled(), report, unknown)
 
     async def read() -> LiveCluster:
-        if brokers:
-            async with ControllerLookup(bootstrap_servers=bootstrap, config=config, on_retry=on_retry) as lookup:
-                observer = await lookup.make_observer()
-        else:
-            observer = MetadataObserver(bootstrap, config=config, on_retry=on_retry)
-        async with observer:
+        async with MetadataObserver(bootstrap, config=config, on_retry=on_retry) as observer:
             return await _read_from_observer(observer, consumer)
 
     with pause_gc():

@@ -7,7 +7,15 @@ returns. Without them, the lookup falls back to the broker's controller.quorum.v
 
 import pytest
 
-from kafkaproto.client import Address, AdminError, ClientConfig, ConnectionLostError, ErrorCode, NotReadyError
+from kafkaproto.client import (
+    Address,
+    AdminError,
+    ClientConfig,
+    ConnectionLostError,
+    ErrorCode,
+    NotReadyError,
+    UnsupportedByServerError,
+)
 from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.messages import DescribeQuorumResponse
@@ -32,6 +40,12 @@ async def test_observer_starts_at_the_leader(cluster):
 async def test_observer_expects_the_cluster_id_of_the_broker(cluster):
     observer = await look_up_observer(cluster)
     assert observer.known_cluster_id == CLUSTER_ID
+
+
+async def test_controller_given_as_a_broker_is_rejected(cluster):
+    lookup = ControllerLookup(bootstrap_servers=LEADER, connect=cluster.connect)
+    with pytest.raises(UnsupportedByServerError, match="it is a controller"):
+        await lookup.make_observer()
 
 
 async def test_arguments_replace_the_retry_settings_of_the_lookup(cluster, autojump_clock):

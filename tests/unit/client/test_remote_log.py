@@ -26,13 +26,8 @@ from kafkaproto.client.remote_log import read_cluster
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.log_reading.replay import Progress
-from kafkaproto.messages import DescribeClusterResponse, DescribeQuorumResponse
-from kafkaproto.messages.describe_quorum_response import Listener, Node, PartitionData, TopicData
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.records.state_files import MetaProperties
 from mockcontroller import MockController, arunning, running, running_cluster
-from tests.unit.client.scripted import BROKER_APIS, ScriptedNode, serve_over_tcp
 
 TOPICS = [f"topic-{number}:20" for number in range(30)]
 SHORT_TIMEOUTS = ClientConfig(request_timeout_ms=50, default_api_timeout_ms=50)
@@ -149,50 +144,12 @@ def test_only_nodes_that_fetched_recently_count_as_running() -> None:
         }
 
 
-@contextmanager
-def serve_broker(*controllers: Node, cluster_id: str = "cluster", error_code: int = ErrorCode.NONE) -> Iterator[str]:
-    """Yield the address of a broker whose DescribeQuorum lists these controllers, with 3000 as the leader."""
-    partition = PartitionData(leader_id=3000, error_code=error_code)
-    quorum = DescribeQuorumResponse(topics=[TopicData(partitions=[partition])], nodes=list(controllers))
-    broker = ScriptedNode(
-        apis={**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2)},
-        handlers={
-            ApiKey.DESCRIBE_QUORUM: [quorum],
-            ApiKey.DESCRIBE_CLUSTER: [DescribeClusterResponse(cluster_id=cluster_id)],
-        },
-    )
-    with serve_over_tcp(broker) as [address]:
-        yield str(address)
-
-
-def test_leader_is_discovered_anywhere_in_a_brokers_list_of_controllers() -> None:
-    with running() as mock:
-        follower = Node(node_id=2999, listeners=[Listener(host="nowhere.invalid", port=1)])
-        leader = Node(node_id=3000, listeners=[Listener(host=mock.host, port=mock.port)])
-        with serve_broker(follower, leader, cluster_id=mock.cluster_id) as address:
-            remote = read_cluster(address, brokers=True)
-    assert remote.directory.meta == MetaProperties(mock.cluster_id, node_id=3000)
-
-
-def test_broker_that_lists_no_controllers_is_reported() -> None:
-    with (
-        serve_broker() as address,
-        pytest.raises(NotReadyError, match="doesn't report the addresses of the controllers"),
-    ):
-        read_cluster(address, brokers=True)
-
-
-def test_missing_describe_permission_at_a_broker_is_reported() -> None:
-    with (
-        serve_broker(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED) as address,
-        pytest.raises(AdminError, match="DESCRIBE permission on the cluster"),
-    ):
-        read_cluster(address, brokers=True)
-
-
 def test_broker_given_as_a_controller_is_rejected() -> None:
-    with serve_broker() as address, pytest.raises(UnsupportedByServerError, match="it is a broker"):
-        read_cluster(address)
+    with (
+        running(broker_listen="127.0.0.1:0") as mock,
+        pytest.raises(UnsupportedByServerError, match="it is a broker"),
+    ):
+        read_cluster(mock.bootstrap_server)
 
 
 def test_copy_of_a_running_cluster_survives_a_restart(tmp_path: Path) -> None:
@@ -229,11 +186,6 @@ def test_missing_cluster_action_permission_is_reported() -> None:
         pytest.raises(AdminError, match="the permission CLUSTER_ACTION on the cluster"),
     ):
         read_cluster(mock.bootstrap)
-
-
-def test_controller_given_as_a_broker_is_rejected() -> None:
-    with running(authorizer="standard") as mock, pytest.raises(UnsupportedByServerError, match="it is a controller"):
-        read_cluster(mock.bootstrap, brokers=True)
 
 
 def test_stopped_cluster_is_reported_with_at_most_one_notice() -> None:
