@@ -7,12 +7,15 @@ Names, limits and retry rules follow Kafka's admin client.
         await admin.unregister_controller(9990)
 
 ``Admin`` is the general interface, and declares only calls that Kafka's own client has too. ``AdminClient`` also has
-``decommission_controller``. An argument of an invalid type raises ``TypeError``, and a value that can't be encoded
-raises one of the codec's errors. Every other failure raises a ``ClientError``.
+``decommission_controller``.
 
-The calls about topics and ACLs accept a single item in place of a list, and check types before anything is sent. They
-return each item's result or error, and raise an error only if no item has a result. Other calls accept any value that
-works, such as a wrapper or a mock.
+Every call, the constructor and ``ClientConfig`` check their arguments before anything is sent. A whole float may stand
+for an integer, any iterable for a list, and a code for the member of an enum. An argument of another type raises
+``TypeError``, and a value that can't be encoded raises one of the codec's errors. Every other failure raises a
+``ClientError``.
+
+The calls about topics and ACLs accept a single item in place of a list. They return each item's result or error, and
+raise an error only if no item has a result.
 
 After a lost response, the retry of a topic change may be rejected because the first attempt succeeded. With
 ``bootstrap_controllers``, the client then reads the metadata log, which needs DESCRIBE and CLUSTER_ACTION on the

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import IntEnum
 from typing import TypeVar
 
-from kafkaproto.client.arguments import require_type
+from kafkaproto.client.argument_types import convert_value
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 
@@ -99,13 +99,10 @@ def _set_fields(instance: object, **values: object) -> None:
 
 def _parse_member(name: str, value: int | str, enum: type[E]) -> E:
     """Convert a member, its name or its code to a member of ``enum``. ``name`` is the field that errors report."""
-    # A plain number may come from a response, but a member of another enum is a mistake.
-    if type(value) is not int:
-        require_type(name, value, enum | str)
-
+    member_or_name: E | str = convert_value(name, value, enum | str)
+    if not isinstance(member_or_name, str):
+        return member_or_name
     try:
-        if isinstance(value, str):
-            return enum[value.upper()]
-        return enum(value)
-    except (KeyError, ValueError):
+        return enum[member_or_name.upper()]
+    except KeyError:
         raise ConfigError(name, f"expected one of {', '.join(enum.__members__)}, got {value!r}") from None

@@ -7,14 +7,14 @@ fork*, a Kafka build with the patch for KAFKA-20295, keeps the registration and 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection
+from dataclasses import replace
 from functools import partial
-from typing import Any, cast
+from typing import Any
 
 import trio
 
-from kafkaproto.client.arguments import diagnose_arguments
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, FENCED_BROKERS_FIRST_VERSION
-from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connection import restart_if_closed
 from kafkaproto.client.errors import (
     AdminError,
@@ -49,7 +49,7 @@ Verifier = Callable[[], Awaitable[bool]]
 class ClusterAdmin(RequestRouter):
     """Adds the calls about nodes to the request router. `AdminClient` documents the constructor's arguments."""
 
-    @diagnose_arguments
+    @check_arguments
     async def describe_cluster(self, *, include_fenced_brokers: bool = False) -> ClusterDescription:
         """Return the cluster's id and nodes.
 
@@ -64,19 +64,17 @@ class ClusterAdmin(RequestRouter):
 
         return await self._call_with_retries(attempt)
 
-    @diagnose_arguments
+    @check_arguments
     async def api_versions(self, node: Node | int) -> NodeApiVersions:
         """Return the APIs and features that a node supports.
 
         ``node`` is a ``Node`` or a node id. The call is not retried.
         """
         deadline = self._compute_deadline()
-        # A caller's own node type may extend int. Only its address distinguishes it from an id.
-        if isinstance(node, int) and not hasattr(node, "address"):
+        if isinstance(node, int):
             connection = await restart_if_closed(partial(self._connect_to_listed, node, deadline))
             return connection.versions
 
-        node = cast("Node", node)
         if self.known_cluster_id is None and node not in self._discovery.book.nodes:
             # The caller chose this address, and there is no cluster id to verify it against.
             connection = await self._discovery.pool.connect(node.address, deadline)
@@ -84,7 +82,6 @@ class ClusterAdmin(RequestRouter):
             connection = await restart_if_closed(partial(self._connect_to_node, node, deadline))
         return connection.versions
 
-    @diagnose_arguments
     async def find_active_controller(self) -> Node:
         """Return the active controller, with the address at which this client reaches it.
 
@@ -99,7 +96,7 @@ class ClusterAdmin(RequestRouter):
 
         return await self._call_with_retries(attempt)
 
-    @diagnose_arguments
+    @check_arguments
     async def unregister_broker(self, broker_id: int) -> None:
         """Delete a broker's registration. The error can be BROKER_ID_NOT_REGISTERED."""
 
@@ -120,7 +117,7 @@ class ClusterAdmin(RequestRouter):
         request = UnregisterBrokerRequest(broker_id=broker_id)
         await self._send_and_verify(request, UnregisterBrokerResponse, ErrorCode.BROKER_ID_NOT_REGISTERED, observe)
 
-    @diagnose_arguments
+    @check_arguments
     async def unregister_controller(self, controller_id: int) -> None:
         """Delete a controller's registration (KIP-1312, Kafka 4.4).
 
@@ -177,7 +174,7 @@ class ClusterAdmin(RequestRouter):
                 "does not support can stop it. Restarting it before that undoes the mark."
             )
 
-    @diagnose_arguments
+    @check_arguments
     async def decommission_controller(
         self,
         controller_id: int,
@@ -227,7 +224,7 @@ class ClusterAdmin(RequestRouter):
             addresses.append(self._leader.last_address)
         return {
             "bootstrap_controllers": [str(address) for address in addresses],
-            "config": amend_config(self._config, expect_cluster_id=self._discovery.identity.cluster_id),
+            "config": replace(self._config, expect_cluster_id=self._discovery.identity.cluster_id),
             "connect": self._connect,
             "schema_set": self._schema_set,
             "on_retry": self._on_retry,

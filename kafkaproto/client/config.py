@@ -9,25 +9,17 @@ from dataclasses import field as dataclass_field
 from pathlib import Path
 from typing import Any, Final
 
-from kafkaproto.client.arguments import diagnose_failure, require_type
+from kafkaproto.client.argument_types import convert_fields, convert_value
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.librdkafka_names import add_java_names
 from kafkaproto.client.sasl_mechanisms import SaslCredentials
-from kafkaproto.client.type_mismatches import find_field_mismatches
 from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import AddressMap, AddressMappings
 
 _INT32_MAX: Final = 2**31 - 1
 
-NEWER_SETTING_TYPES: Mapping[str, object] = {
-    "connect_to": AddressMappings,
-    "expect_cluster_id": str | None,
-    "resolve_canonical_names": bool,
-}
-"""The types of the settings that earlier releases lack.
-
-Only these are checked before use. Programs may rely on passing other types for the older settings.
-"""
+Settings = Mapping[str, str | int | float | bool | Path]
+"""The values of a client's settings, by Kafka's names."""
 
 _INTEGER_FIELDS: Mapping[str, str] = {
     "request.timeout.ms": "request_timeout_ms",
@@ -77,7 +69,8 @@ _OTHER_CLIENT_SETTINGS = (
 class ClientConfig:
     """The settings of an admin client.
 
-    Times are in milliseconds. Values that Kafka rejects raise ``ConfigError``.
+    Times are in whole milliseconds. A value of an invalid type raises ``TypeError``, and a value that Kafka rejects
+    raises ``ConfigError``.
     """
 
     client_id: str = "kafkaproto-admin"
@@ -113,19 +106,13 @@ class ClientConfig:
     """The other security settings and JAAS options in the properties that have no effect on this client."""
 
     def __post_init__(self) -> None:
-        for name, expected in NEWER_SETTING_TYPES.items():
-            require_type(name, getattr(self, name), expected)
-
+        convert_fields(ClientConfig, self)
         try:
             # A tuple keeps the config immutable and hashable.
             object.__setattr__(self, "connect_to", AddressMap.parse(self.connect_to).format_entries())
         except ValueError as error:
             raise ConfigError("connect_to", str(error)) from None
 
-        with diagnose_failure(lambda _error: find_field_mismatches(ClientConfig, self)):
-            self._check_ranges()
-
-    def _check_ranges(self) -> None:
         for field in fields(self):
             value = getattr(self, field.name)
             if isinstance(value, int) and value < 0:
@@ -188,25 +175,24 @@ class ClientConfig:
         tls, credentials = _read_security(values, unused)
         unknown_settings = tuple(name for name in values if not _is_known_setting(name))
         dns_lookup = values.get(_DNS_LOOKUP, "").strip()
-        config = cls(
+        return cls(
             client_id=client_id,
             resolve_canonical_names=dns_lookup == "resolve_canonical_bootstrap_servers_only",
             tls=tls,
             login=credentials,
             unknown_settings=unknown_settings,
+            unused_settings=tuple(name for name in unused if name not in unknown_settings),
             **integers,
         )
-        # The constructor of a subclass may accept only the arguments of an earlier release.
-        object.__setattr__(config, "unused_settings", tuple(name for name in unused if name not in unknown_settings))
-        return config
 
     @classmethod
-    def from_mapping(cls, settings: Mapping[str, str | int | float | bool]) -> ClientConfig:
+    def from_mapping(cls, settings: Settings) -> ClientConfig:
         """Build the config from a mapping with Kafka's setting names.
 
-        Unlike in `from_properties`, a value may be a number or a boolean, and an unknown name raises ``ConfigError``.
+        Unlike in `from_properties`, a value may be a number, a boolean or a path, and an unknown name raises
+        ``ConfigError``.
         """
-        require_type("config", settings, Mapping[str, str | int | float | bool])
+        settings = convert_value("config", settings, Settings)
         for name in settings:
             if not _is_known_setting(name):
                 reason = "unknown setting; a mapping has Kafka's names, such as request.timeout.ms"
@@ -231,7 +217,7 @@ class ClientConfig:
         return cls.from_properties(properties, str(path))
 
 
-def format_value(value: str | float | bool) -> str:
+def format_value(value: str | float | bool | Path) -> str:
     """Format the value of a setting or config as text that Kafka parses."""
     if isinstance(value, bool):
         return str(value).lower()

@@ -15,9 +15,8 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, fields
-from typing import cast
 
-from kafkaproto.client.arguments import diagnose_arguments, is_keyed_by_names, require_type
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.cluster_description import BROKERS, is_broker
 from kafkaproto.client.config import format_value
@@ -121,11 +120,7 @@ def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[
 
 
 def _to_resource(resource: Resource | str) -> Resource:
-    """Convert a topic name to a resource, and return any other value unchanged."""
-    # A caller's own resource type may extend str, as a string enum does. Unlike a name, it has a ``type``.
-    if isinstance(resource, str) and not hasattr(resource, "type"):
-        return Resource(ConfigResourceType.TOPIC, resource)
-    return cast("Resource", resource)
+    return Resource(ConfigResourceType.TOPIC, resource) if isinstance(resource, str) else resource
 
 
 def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
@@ -160,7 +155,7 @@ def _convert_config(config: DescribeConfigsResourceResult) -> ConfigEntry:
 class ConfigsAdmin(ClusterAdmin):
     """Adds the config calls to the admin client."""
 
-    @diagnose_arguments
+    @check_arguments
     async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
         """Return all configs of the resource, ordered by name.
 
@@ -189,7 +184,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call_with_retries(attempt, final=_FINAL_ERRORS)
 
-    @diagnose_arguments
+    @check_arguments
     async def alter_configs(
         self,
         resource: Resource | str,
@@ -207,11 +202,8 @@ class ConfigsAdmin(ClusterAdmin):
         """
         api = "IncrementalAlterConfigs"
         resource = _to_resource(resource)
-        if is_keyed_by_names(changes):
-            require_type("changes", changes, Mapping[str, str | int | float | bool | None])
+        if isinstance(changes, Mapping):
             changes = list_changes(changes)
-        # A retry can't read a generator again.
-        changes = list(cast("Sequence[ConfigChange]", changes))
 
         async def attempt(deadline: float) -> None:
             # The active controller can change any broker's configs, but only a node itself can change its loggers.
@@ -239,7 +231,6 @@ class ConfigsAdmin(ClusterAdmin):
         written_api = None if validate_only else api
         await self._call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
 
-    @diagnose_arguments
     async def list_topics(self) -> Sequence[str]:
         """Return the names of all topics, including Kafka's internal topics.
 
@@ -255,7 +246,7 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call_with_retries(attempt)
 
-    @diagnose_arguments
+    @check_arguments
     async def list_config_resources(self, resource_type: ConfigResourceType) -> Sequence[str]:
         """Return the names of all resources of this type that have configs (KIP-1142).
 
@@ -279,7 +270,6 @@ class ConfigsAdmin(ClusterAdmin):
 
         return await self._call_with_retries(attempt)
 
-    @diagnose_arguments
     async def list_groups(self) -> Sequence[str]:
         """Return the ids of all groups that any broker coordinates.
 

@@ -9,12 +9,12 @@ from __future__ import annotations
 import os
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import replace
 from typing import TypeVar
 
 import trio
 
 from kafkaproto.client.config import ClientConfig
-from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import (
     AdminError,
@@ -79,7 +79,7 @@ async def _open_with_any_key(
 
     rejections = []
     for context in config.tls.list_candidates(address):
-        key_config = amend_config(config, tls=context)
+        key_config = replace(config, tls=context)
         try:
             # An attempt includes ApiVersions, because TLS 1.3 delivers the rejection after the TLS handshake.
             connection = await _open_once(connect, address, key_config, make_connection=make, deadline=deadline)
@@ -132,7 +132,7 @@ async def _dial(connect: Connector, address: Address, config: ClientConfig, dead
 
 async def _is_plaintext_listener(connect: Connector, address: Address, config: ClientConfig) -> bool:
     """Return whether the node responds to ApiVersions without TLS."""
-    plaintext_config = amend_config(config, tls=None, login=None)
+    plaintext_config = replace(config, tls=None, login=None)
     with trio.move_on_after(_PROBE_TIMEOUT_S), suppress(OSError, ClientError):
         stream = await connect(address)
         connection = Connection(stream, address, plaintext_config)

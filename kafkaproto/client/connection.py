@@ -17,7 +17,7 @@ from typing import TypeVar, cast
 
 import trio
 
-from kafkaproto.client.arguments import ArgumentTypeError
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.config import ClientConfig
 from kafkaproto.client.errors import (
     TIMED_OUT,
@@ -31,13 +31,15 @@ from kafkaproto.client.errors import (
 from kafkaproto.client.tls import raise_refusal
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import record_request
-from kafkaproto.errors import DecodeError, KafkaProtoError, UnsupportedVersionError
+from kafkaproto.errors import DecodeError, UnsupportedVersionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
+from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol import reauthentication
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 
 R = TypeVar("R", bound=Message)
@@ -159,6 +161,7 @@ class Connection:
             raise UnsupportedByServerError(self.address, api, reason)
         return range(lowest, highest + 1)
 
+    @check_arguments
     async def request(
         self, message: Message, answer: type[R], deadline: float = float("inf"), *, version: int | None = None
     ) -> R:
@@ -169,23 +172,19 @@ class Connection:
         Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
         version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
+        require_matching_types(message, answer)
         if version is None:
             version = self.version_of(type(message))
         else:
-            self.require_version(type(message), version)
+            self._require_version(type(message), version)
 
         async with self._lock:
             await self._authenticate(deadline)
             response = await self._exchange(message, version, deadline, answer)
         self.has_answered = True
+        return cast("R", response)
 
-        if not isinstance(response, answer):
-            raise ArgumentTypeError(
-                f"answer: the request was sent, but got a {response.NAME}, which is not an instance of it"
-            )
-        return response
-
-    def require_version(self, request: type[Message], version: int) -> None:
+    def _require_version(self, request: type[Message], version: int) -> None:
         """Raise ``UnsupportedByServerError`` unless both sides support this version of the request."""
         common = self.list_common_versions(request)
         if version not in common:
@@ -314,23 +313,13 @@ class Connection:
         if api_key == ApiKey.API_VERSIONS and version > 0 and _peek_error_code(frame) == ErrorCode.UNSUPPORTED_VERSION:
             # This error always comes in version 0, which every client can read (KIP-511).
             version = 0
+        # The class may come from an overlay, which the schema set does not have under this key.
+        key_or_class = api_key if response_class is Message else response_class
         try:
-            return self._decode_body(frame, api_key, version, response_class)
+            # Trailing bytes are ignored, as in Kafka's clients.
+            return self._schema_set.decode_response(frame, key_or_class, version).body
         except DecodeError as error:
             raise ProtocolError(self.address, f"{api} version {version}: {error}") from error
-
-    def _decode_body(self, frame: bytes, api_key: int, version: int, response_class: type[Message]) -> Message:
-        """Decode the body of a response frame. Trailing bytes are ignored, as in Kafka's clients."""
-        if not is_message_class(response_class):
-            return self._schema_set.decode_response(frame, api_key, version).body
-
-        # The API key is tried first, since a caller's wrapper of the schema set may not accept a class.
-        with suppress(KafkaProtoError):
-            body = self._schema_set.decode_response(frame, api_key, version).body
-            if isinstance(body, response_class):
-                return body
-        # The class may come from an overlay, which the schema set does not have under this key.
-        return self._schema_set.decode_response(frame, response_class, version).body
 
 
 async def restart_if_closed(attempt: Callable[[], Awaitable[T]]) -> T:
@@ -344,9 +333,19 @@ async def restart_if_closed(attempt: Callable[[], Awaitable[T]]) -> T:
             return await attempt()
 
 
-def is_message_class(value: object) -> bool:
-    """Return whether the value is the class of one message, and not a base class or a union."""
-    return isinstance(value, type) and issubclass(value, Message) and value is not Message
+def require_matching_types(message: Message, response_class: type[Message]) -> None:
+    """Raise ``TypeError`` unless the message is a request, and ``response_class`` is its response or ``Message``."""
+    request_schema = message.schema()
+    if request_schema.kind is not MessageKind.REQUEST:
+        raise TypeError(f"message: expected a request, got {message.NAME}")
+    if response_class is Message:
+        return
+
+    response_schema = response_class.schema()
+    is_same_api = response_schema.kind is MessageKind.RESPONSE and response_schema.api_key == request_schema.api_key
+    # The codec never returns an instance of a subclass.
+    if not is_same_api or response_class is not class_of(response_schema):
+        raise TypeError(f"answer: expected the class of the response to {message.NAME}, got {response_class.__name__}")
 
 
 def require_valid_version(request: type[Message], version: int) -> None:

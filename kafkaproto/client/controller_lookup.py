@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from itertools import chain
 
 from kafkaproto.client.config import ClientConfig
-from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, NotReadyError
 from kafkaproto.client.node_configs import read_static_voters
 from kafkaproto.client.observer import MetadataObserver
@@ -27,7 +27,7 @@ class ControllerLookup(QuorumAdmin):
         The reader uses this client's ``config`` and ``on_retry``, unless the arguments replace them.
         """
         quorum, voters = await self._call_with_retries(self._read_voters)
-        config = amend_config(config or self._config, expect_cluster_id=self._discovery.identity.cluster_id)
+        config = replace(config or self._config, expect_cluster_id=self._discovery.identity.cluster_id)
         addresses = [str(address) for address in chain.from_iterable(voters.values())]
         if not addresses:
             reason = "it doesn't report the addresses of the controllers; give one as a bootstrap controller"

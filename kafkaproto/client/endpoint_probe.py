@@ -7,12 +7,12 @@ client certificate, and on a secured listener it can only detect whether somethi
 from __future__ import annotations
 
 import ssl
+from dataclasses import replace
 from enum import Enum
 
 import trio
 
 from kafkaproto.client.cluster_description import is_broker, try_description
-from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.connect import open_connection
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClientError, NodeUnreachableError
@@ -45,7 +45,7 @@ async def probe_endpoint(
 ) -> Occupant:
     """Probe an address at which controller ``node_id`` of the cluster ``cluster_id`` once listened."""
     tls = _make_anonymous_context() if uses_tls else None
-    anonymous_config = amend_config(pool.config, login=None, tls=tls)
+    anonymous_config = replace(pool.config, login=None, tls=tls)
     deadline = trio.current_time() + PROBE_S
     was_accepted = False
 

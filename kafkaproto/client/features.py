@@ -10,9 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import cast
 
-from kafkaproto.client.arguments import diagnose_arguments, is_keyed_by_names, require_type
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import check
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
@@ -39,7 +38,7 @@ class FeatureUpdate:
 class FeaturesAdmin(ClusterAdmin):
     """Adds the feature calls to the admin client."""
 
-    @diagnose_arguments
+    @check_arguments
     async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
         """Return one node's view of the features.
 
@@ -57,7 +56,6 @@ class FeaturesAdmin(ClusterAdmin):
 
         return await self._call_with_retries(attempt)
 
-    @diagnose_arguments
     async def has_dynamic_quorum(self) -> bool:
         """Return whether kraft.version 1 is in effect.
 
@@ -70,7 +68,7 @@ class FeaturesAdmin(ClusterAdmin):
 
         return await self._call_with_retries(attempt)
 
-    @diagnose_arguments
+    @check_arguments
     async def update_features(
         self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
     ) -> Mapping[str, AdminError | None]:
@@ -84,11 +82,8 @@ class FeaturesAdmin(ClusterAdmin):
         Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
         and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
         """
-        if is_keyed_by_names(updates):
-            require_type("updates", updates, Mapping[str, int])
+        if isinstance(updates, Mapping):
             updates = [FeatureUpdate(feature, level) for feature, level in updates.items()]
-        # A retry can't read a generator again.
-        updates = list(cast("Sequence[FeatureUpdate]", updates))
 
         if not validate_only and len(updates) > 1 and _enables_kraft_version(updates):
             await self.update_features(updates, validate_only=True)

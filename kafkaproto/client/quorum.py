@@ -14,7 +14,7 @@ import uuid
 from collections.abc import Sequence
 from functools import partial
 
-from kafkaproto.client.arguments import diagnose_arguments
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
@@ -39,12 +39,11 @@ _INCONCLUSIVE_ERRORS = (ErrorCode.REQUEST_TIMED_OUT,)
 class QuorumAdmin(ClusterAdmin):
     """Adds the quorum calls to the admin client."""
 
-    @diagnose_arguments
     async def describe_metadata_quorum(self) -> QuorumInfo:
         """Return the state of the quorum, as its leader sees it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
         return await self._call_with_retries(self._read_quorum)
 
-    @diagnose_arguments
+    @check_arguments
     async def add_raft_voter(
         self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
     ) -> None:
@@ -68,7 +67,7 @@ class QuorumAdmin(ClusterAdmin):
             request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_INCONCLUSIVE_ERRORS
         )
 
-    @diagnose_arguments
+    @check_arguments
     async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
         """Demote a voter to an observer, and wait until the change is committed.
 

@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from kafkaproto.client.arguments import diagnose_arguments
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
@@ -34,7 +34,7 @@ class ClientQuota:
 class QuotasAdmin(ClusterAdmin):
     """Adds the client quota calls to the admin client."""
 
-    @diagnose_arguments
+    @check_arguments
     async def describe_client_quotas(
         self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
     ) -> Sequence[ClientQuota]:
@@ -43,8 +43,7 @@ class QuotasAdmin(ClusterAdmin):
         An entity matches if it has the names in ``entity``, any name for each entity type in ``any_name``, and no
         other entity type. Requires bootstrap servers.
         """
-        # An empty string is an empty collection.
-        if isinstance(any_name, str) and any_name:
+        if isinstance(any_name, str):
             any_name = [any_name]
 
         components = []
@@ -64,7 +63,7 @@ class QuotasAdmin(ClusterAdmin):
             quotas.append(ClientQuota(entity=names, values=values))
         return quotas
 
-    @diagnose_arguments
+    @check_arguments
     async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
         """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
         entry = EntryData(

@@ -12,17 +12,22 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
 from types import TracebackType
-from typing import Self, TypeVar, cast
+from typing import Self, TypeVar
 
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
-from kafkaproto.client.arguments import ArgumentTypeError, diagnose_arguments, require_type
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, require_broker
-from kafkaproto.client.config import ClientConfig
-from kafkaproto.client.config_overlay import amend_config
+from kafkaproto.client.config import ClientConfig, Settings
 from kafkaproto.client.connect import Connector, open_stream
-from kafkaproto.client.connection import Connection, check, is_message_class, require_valid_version, restart_if_closed
+from kafkaproto.client.connection import (
+    Connection,
+    check,
+    require_matching_types,
+    require_valid_version,
+    restart_if_closed,
+)
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import (
     AdminError,
@@ -42,11 +47,9 @@ from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.client.write_journal import SETUP_APIS, find_written_api
 from kafkaproto.event_loops import require_trio
 from kafkaproto.messages.base import Message
-from kafkaproto.messages.classes import class_of
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
-from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
 
 T = TypeVar("T")
@@ -72,13 +75,13 @@ class RequestRouter:
     _FINDS_LEADER_BY_FETCH = False
     """Whether the leader is identified with Fetch instead of DescribeCluster. See `LeaderFinder`."""
 
-    @diagnose_arguments
+    @check_arguments
     def __init__(
         self,
         *,
         bootstrap_controllers: str | Address | Iterable[str | Address] | None = None,
         bootstrap_servers: str | Address | Iterable[str | Address] | None = None,
-        config: ClientConfig | Mapping[str, str | int | float | bool] | None = None,
+        config: ClientConfig | Settings | None = None,
         connect: Connector = open_stream,
         schema_set: SchemaSet | None = None,
         on_retry: Callable[[ClientError], None] | None = None,
@@ -94,10 +97,9 @@ class RequestRouter:
         else:
             raise ConfigError("bootstrap", "give either controllers or servers")
 
-        # A mapping that has the settings as attributes is used like a ClientConfig.
-        if isinstance(config, Mapping) and not hasattr(config, "request_timeout_ms"):
+        if isinstance(config, Mapping):
             config = ClientConfig.from_mapping(config)
-        self._config = amend_config(cast("ClientConfig | None", config) or ClientConfig())
+        self._config = config or ClientConfig()
 
         self._connect = connect
         self._schema_set = schema_set or SchemaSet.bundled()
@@ -119,7 +121,7 @@ class RequestRouter:
         """The cluster id that connections are verified against, or ``None`` if it has not been learned."""
         return self._discovery.identity.cluster_id
 
-    @diagnose_arguments
+    @check_arguments
     async def request(
         self,
         message: Message,
@@ -144,11 +146,9 @@ class RequestRouter:
         client has bootstrap controllers, and otherwise a broker. The call waits until the cluster lists that node. An
         error that refers to another node, such as NOT_COORDINATOR, is not retried.
         """
-        _check_message_types(message, answer)
-        require_type("version", version, int | None)
+        require_matching_types(message, answer)
         if version is not None:
             require_valid_version(type(message), version)
-        require_type("node", node, int | None)
         if node is not None:
             if node < 0:
                 raise ConfigError("node", f"expected a node id, got {node}")
@@ -316,36 +316,10 @@ class RequestRouter:
 def _parse_bootstrap(option: str, value: str | Address | Iterable[str | Address]) -> Sequence[Address]:
     """Parse one or several bootstrap addresses. Raises a ``ConfigError`` that names ``option``."""
     entries = [value] if isinstance(value, str | Address) else value
-    texts = []
-    for entry in entries:
-        text = str(entry) if isinstance(entry, Address) else entry
-        texts.append(text)
-
     try:
-        return parse_addresses(texts)
+        return parse_addresses(str(entry) if isinstance(entry, Address) else entry for entry in entries)
     except ValueError as error:
         raise ConfigError(option, str(error)) from None
-
-
-def _check_message_types(message: Message, response_class: type[Message]) -> None:
-    """Raise ``TypeError`` unless the message is a request whose response may be an instance of ``response_class``."""
-    request_schema = type(message).schema()
-    if request_schema.kind is not MessageKind.REQUEST:
-        raise ArgumentTypeError(f"message: expected a request, got {message.NAME}")
-
-    if not is_message_class(response_class):
-        # Anything that ``isinstance`` accepts may describe the response, such as a base class or a union. The call is
-        # made only because it raises TypeError for any other value.
-        isinstance(message, response_class)
-        return
-
-    response_schema = response_class.schema()
-    is_same_api = response_schema.kind is MessageKind.RESPONSE and response_schema.api_key == request_schema.api_key
-    # The codec never returns an instance of a subclass.
-    if not is_same_api or response_class is not class_of(response_schema):
-        raise ArgumentTypeError(
-            f"answer: expected the class of the response to {message.NAME}, got {response_class.__name__}"
-        )
 
 
 def _require_trio() -> None:

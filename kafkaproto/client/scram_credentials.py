@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from functools import partial
 
-from kafkaproto.client.arguments import diagnose_arguments
+from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.connection import check
 from kafkaproto.client.errors import ConfigError
@@ -26,7 +26,7 @@ _MECHANISM_NAMES = {number: name for name, number in MECHANISMS.items()}
 class ScramAdmin(ClusterAdmin):
     """Adds the SCRAM credential calls to the admin client."""
 
-    @diagnose_arguments
+    @check_arguments
     async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
         """Return the iteration count of each credential, by user and mechanism.
 
@@ -34,7 +34,7 @@ class ScramAdmin(ClusterAdmin):
         """
         return await self._call_with_retries(partial(self._read_credentials, user))
 
-    @diagnose_arguments
+    @check_arguments
     async def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
         """Create or replace a credential. ``mechanism`` is SCRAM-SHA-256 or SCRAM-SHA-512."""
         mechanism_type = _parse_mechanism(mechanism)
@@ -51,7 +51,7 @@ class ScramAdmin(ClusterAdmin):
         send = partial(self._send, request, AlterUserScramCredentialsResponse, results_field="results")
         await self._call_with_retries(send, writes="AlterUserScramCredentials")
 
-    @diagnose_arguments
+    @check_arguments
     async def delete_scram_credential(self, user: str, mechanism: str) -> None:
         """Delete a credential. The error can be RESOURCE_NOT_FOUND."""
 

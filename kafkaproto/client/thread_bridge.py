@@ -7,7 +7,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Iterable
 from concurrent.futures import Future
 from contextlib import suppress
 from threading import Lock, Thread
@@ -16,7 +16,7 @@ from typing import ParamSpec, Self, TypeVar
 import trio
 
 from kafkaproto.client.admin import AdminClient
-from kafkaproto.client.config import ClientConfig
+from kafkaproto.client.config import ClientConfig, Settings
 from kafkaproto.client.errors import ClientError
 from kafkaproto.protocol.addresses import Address
 
@@ -63,7 +63,7 @@ class ThreadBridge:
         *,
         bootstrap_controllers: str | Address | Iterable[str | Address] | None = None,
         bootstrap_servers: str | Address | Iterable[str | Address] | None = None,
-        config: ClientConfig | Mapping[str, str | int | float | bool] | None = None,
+        config: ClientConfig | Settings | None = None,
         on_retry: Callable[[ClientError], None] | None = None,
     ) -> None:
         self._admin = AdminClient(

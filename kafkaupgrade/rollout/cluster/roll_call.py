@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from contextlib import aclosing
+from dataclasses import replace
 from typing import NamedTuple
 
 import trio
 
 from kafkaproto.client.address_book import CONTROLLER
-from kafkaproto.client.config_overlay import amend_config
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, NodeUnreachableError
 from kafkaupgrade.inspection.inputs import Inputs
@@ -54,7 +54,7 @@ async def _call(inputs: Inputs, contacts: Mapping[int, Contact], limit_s: int) -
     async def call(node_id: int, contact: Contact) -> None:
         config = inputs.for_controllers if contact.role == CONTROLLER else inputs.for_brokers
         # Another process may have the address by now, so it gets no credentials.
-        discovery = Discovery([contact.address], contact.role, amend_config(config, login=None), inputs.connect)
+        discovery = Discovery([contact.address], contact.role, replace(config, login=None), inputs.connect)
         async with aclosing(discovery):
             try:
                 with trio.fail_after(limit_s):

@@ -1,5 +1,9 @@
 """Tests the alternative forms in which the client accepts arguments, such as a name instead of an object."""
 
+import asyncio
+import enum
+from pathlib import Path
+
 import pytest
 
 from kafkaproto.client import (
@@ -7,11 +11,22 @@ from kafkaproto.client import (
     AclOperation,
     AclResourceType,
     Address,
+    AdminError,
     ClientConfig,
+    ConfigChange,
+    ConfigOperation,
+    ConfigResourceType,
+    ErrorCode,
+    FeatureUpdate,
     NewTopic,
+    Resource,
+    UpgradeType,
     blocking,
 )
+from kafkaproto.client.asyncio import AdminClient as AsyncioAdminClient
+from kafkaproto.config.static import read_properties
 from kafkaproto.constants import ConfigSource
+from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
 from kafkaproto.uuids import uuid_to_text
 from mockcontroller import running, running_cluster
 
@@ -96,6 +111,103 @@ def test_directory_id_may_be_text():
 
 def test_mapping_of_settings_accepts_property_names():
     assert ClientConfig.from_mapping({"request.timeout.ms": 5}).request_timeout_ms == 5
+
+
+def test_setting_may_be_a_path(tmp_path):
+    with running(tls="auto") as mock:
+        trust_store = tmp_path / "ca.pem"
+        trust_store.write_text(read_properties(Path(mock.client_properties))["ssl.truststore.certificates"])
+        settings = {"security.protocol": "SSL", "ssl.truststore.type": "PEM", "ssl.truststore.location": trust_store}
+        with blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=settings) as admin:
+            assert admin.describe_cluster().cluster_id == mock.cluster_id
+
+
+def test_config_stores_a_whole_float_as_an_integer(broker_mock):
+    """CreateTopics carries the request timeout in an int32."""
+    config = ClientConfig(request_timeout_ms=5e3, retries=3.0)
+    with blocking.AdminClient(bootstrap_servers=broker_mock.bootstrap_server, config=config) as admin:
+        assert admin.create_topics(NewTopic("timed", num_partitions=2.0)) == {"timed": None}
+        assert len(admin.describe_topics("timed")["timed"].partitions) == 2
+
+
+@pytest.mark.parametrize(
+    "connect_to",
+    [
+        "kafka-0:9090=127.0.0.1:19090",
+        ["kafka-0:9090=127.0.0.1:19090"],
+        {"kafka-0:9090": "127.0.0.1:19090"},
+        {Address("kafka-0", 9090): Address("127.0.0.1", 19090)},
+    ],
+)
+def test_address_mappings_may_be_entries_or_a_mapping(connect_to):
+    assert ClientConfig(connect_to=connect_to).connect_to == ("kafka-0:9090=127.0.0.1:19090",)
+
+
+@pytest.mark.parametrize(
+    "wrap",
+    [
+        pytest.param(lambda address: {address}, id="set"),
+        pytest.param(lambda address: (address, Address.parse(address)), id="tuple"),
+        pytest.param(lambda address: iter([address]), id="iterator"),
+        pytest.param(lambda address: enum.Enum("Hosts", {"FIRST": address}, type=str), id="enum"),
+    ],
+)
+def test_addresses_may_be_any_iterable(broker_mock, wrap):
+    with blocking.AdminClient(bootstrap_controllers=wrap(broker_mock.bootstrap)) as admin:
+        assert admin.describe_cluster().cluster_id == broker_mock.cluster_id
+
+
+def test_empty_mapping_is_the_default_config(broker_mock):
+    with blocking.AdminClient(bootstrap_controllers=broker_mock.bootstrap, config={}) as admin:
+        assert admin.describe_cluster().cluster_id == broker_mock.cluster_id
+
+
+@pytest.mark.parametrize("wrap", [tuple, set, iter])
+def test_config_changes_may_be_any_iterable(broker_mock, admin, wrap):
+    topic = f"changed-by-{wrap.__name__}"
+    admin.create_topics(topic)
+    broker_mock.fault("IncrementalAlterConfigs", drop="before")
+    admin.alter_configs(topic, wrap([ConfigChange("retention.ms", "3")]))
+    assert read_topic_overrides(admin, topic) == {"retention.ms": "3"}
+
+
+def test_generator_of_replicas_survives_a_retry(broker_mock, admin):
+    (broker,) = admin.describe_cluster().nodes
+    broker_mock.fault("CreateTopics", drop="before")
+    admin.create_topics(NewTopic("assigned", assignments=([broker.id] for _ in range(3))))
+    assert len(admin.describe_topics("assigned")["assigned"].partitions) == 3
+
+
+def test_final_codes_may_be_a_set(broker_mock, admin):
+    broker_mock.fault("DescribeAcls", error="REQUEST_TIMED_OUT")
+    request = DescribeAclsRequest(resource_type_filter=1, operation=1, permission_type=1)
+    with pytest.raises(AdminError, match="REQUEST_TIMED_OUT"):
+        admin.request(request, DescribeAclsResponse, final={ErrorCode.REQUEST_TIMED_OUT})
+
+
+def test_enum_may_be_a_code(admin):
+    topic = Resource(ConfigResourceType.TOPIC.value, "coded")
+    admin.create_topics(topic.name)
+    admin.alter_configs(topic, [ConfigChange("cleanup.policy", "compact", ConfigOperation.APPEND.value)])
+    assert read_topic_overrides(admin, topic) == {"cleanup.policy": "delete,compact"}
+    assert type(topic.type) is int, "the caller's object is unchanged"
+
+
+def test_subclass_may_have_its_own_constructor(admin):
+    class Upgrade(FeatureUpdate):
+        def __init__(self, level):
+            super().__init__("metadata.version", level, UpgradeType.UPGRADE.value)
+
+    assert admin.update_features([Upgrade(LEVEL_4_4_IV2)], validate_only=True) == {"metadata.version": None}
+
+
+def test_asyncio_client_accepts_the_same_forms(broker_mock):
+    async def create_topic():
+        config = ClientConfig(request_timeout_ms=5e3)
+        async with AsyncioAdminClient(bootstrap_servers={broker_mock.bootstrap_server}, config=config) as admin:
+            return await admin.create_topics(iter([NewTopic("awaited", 2.0)]))
+
+    assert asyncio.run(create_topic()) == {"awaited": None}
 
 
 @pytest.mark.usefixtures("short_guard_waits")

@@ -1,14 +1,19 @@
-"""Tests that the client's errors name the invalid argument, and never blame a harmless one."""
+"""Tests that the client rejects an invalid argument before it connects, with an error that names the argument."""
 
+import asyncio
+import dataclasses
 import inspect
 import re
+from types import SimpleNamespace
 
 import pytest
 
 from kafkaproto import messages
 from kafkaproto.client import (
+    AclOperation,
     AdminClient,
     ClientConfig,
+    ConfigChange,
     ConfigError,
     ConfigResourceType,
     NewTopic,
@@ -16,40 +21,75 @@ from kafkaproto.client import (
     blocking,
 )
 from kafkaproto.client import asyncio as for_asyncio
-from mockcontroller import running
 
 CALLS = {name: call for name, call in inspect.getmembers(AdminClient, inspect.isfunction) if not name.startswith("_")}
 UNREACHABLE_ADDRESS = "127.0.0.1:1"
+CLIENT_CLASSES = [AdminClient, blocking.AdminClient, for_asyncio.AdminClient]
 
 
-@pytest.fixture(scope="module")
-def mock():
-    with running(topic="a") as mock:
-        yield mock
+def list_parameters(function):
+    _self, *parameters = inspect.signature(function).parameters
+    return parameters
 
 
-# list_topics is excluded because it takes no topics.
+@pytest.fixture
+def admin():
+    """A client that fails the test if it connects."""
+
+    async def connect(address):
+        pytest.fail(f"the client connected to {address}")
+
+    return AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, connect=connect)
+
+
+@pytest.mark.parametrize("name", [name for name, call in CALLS.items() if list_parameters(call)])
+async def test_every_parameter_of_a_call_is_checked(admin, name):
+    for parameter in list_parameters(CALLS[name]):
+        with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
+            await getattr(admin, name)(**{parameter: object()})
+
+
+@pytest.mark.parametrize("client_class", CLIENT_CLASSES)
+def test_every_parameter_of_a_constructor_is_checked(client_class):
+    for parameter in list_parameters(client_class.__init__):
+        with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
+            client_class(**{"bootstrap_servers": UNREACHABLE_ADDRESS, parameter: object()})
+
+
+@pytest.mark.parametrize("name", [field.name for field in dataclasses.fields(ClientConfig)])
+def test_every_setting_is_checked(name):
+    with pytest.raises(TypeError, match=f"^{name}: expected .+, got object$"):
+        ClientConfig(**{name: object()})
+
+
 @pytest.mark.parametrize(
-    "name", [name for name in CALLS if name.endswith(("_topics", "_partitions", "_acls")) and name != "list_topics"]
+    ("settings", "text"),
+    [
+        ({"request_timeout_ms": 0.5}, "request_timeout_ms: expected int, got float"),
+        ({"default_api_timeout_ms": float("inf")}, "default_api_timeout_ms: expected int, got float"),
+        ({"retries": False}, "retries: expected int, got bool"),
+        ({"retries": "3"}, "retries: expected int, got str"),
+        ({"tls": True}, "tls: expected SSLContext or None, got bool"),
+        ({"login": ("alice", "secret")}, "login: expected SaslCredentials or None, got tuple"),
+    ],
 )
-async def test_topic_and_acl_calls_reject_an_invalid_type_before_connecting(name):
-    _self, *parameters = inspect.signature(CALLS[name]).parameters
-    valid_values = {"topics": (), "counts": {}}
-    required_arguments = {parameter: value for parameter, value in valid_values.items() if parameter in parameters}
-    async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS) as admin:
-        call = getattr(admin, name)
-        for parameter in parameters:
-            arguments = required_arguments | {parameter: object()}
-            with pytest.raises(TypeError, match=f"^{parameter}: expected .+, got object$"):
-                await call(**arguments)
+def test_error_of_a_setting_reports_the_types(settings, text):
+    with pytest.raises(TypeError, match=f"^{text}$"):
+        ClientConfig(**settings)
 
 
-@pytest.mark.parametrize("client_class", [AdminClient, blocking.AdminClient, for_asyncio.AdminClient])
-def test_constructor_names_the_argument_that_makes_it_fail(client_class):
-    with pytest.raises(TypeError, match=r"^bootstrap_servers\[0\]: expected str or Address, got int$"):
-        client_class(bootstrap_servers=[9092])
-    with pytest.raises(TypeError, match=r"^config\['retries'\]: expected .+, got None$"):
-        client_class(bootstrap_servers=UNREACHABLE_ADDRESS, config={"retries": None})
+@pytest.mark.parametrize(
+    ("arguments", "text"),
+    [
+        ({"bootstrap_servers": [9092]}, "bootstrap_servers[0]: expected str or Address, got int"),
+        ({"config": "client.properties"}, "config: expected ClientConfig or a mapping"),
+        ({"config": SimpleNamespace(retries=3)}, "config: expected ClientConfig or a mapping"),
+        ({"config": {"retries": None}}, "config['retries']: expected str or int or float or bool or Path, got None"),
+    ],
+)
+def test_error_of_the_constructor_reports_the_argument_path(arguments, text):
+    with pytest.raises(TypeError, match=f"^{re.escape(text)}"):
+        AdminClient(**{"bootstrap_servers": UNREACHABLE_ADDRESS, **arguments})
 
 
 def test_constructor_requires_exactly_one_valid_bootstrap_argument() -> None:
@@ -62,46 +102,11 @@ def test_constructor_requires_exactly_one_valid_bootstrap_argument() -> None:
 
 
 @pytest.mark.parametrize(
-    ("path", "arguments"),
-    [
-        ("config", {"config": "client.properties"}),
-        ("connect", {"connect": 1}),
-        ("schema_set", {"schema_set": "4.4"}),
-        ("on_retry", {"on_retry": True, "bootstrap_controllers": UNREACHABLE_ADDRESS}),
-        ("config.retries", {"config": ClientConfig(retries="3", request_timeout_ms=5e3)}),
-        ("config.tls", {"config": ClientConfig(tls=True)}),
-        ("config.login", {"config": ClientConfig(login=("alice", "secret"))}),
-    ],
-)
-async def test_call_names_the_argument_of_the_constructor_that_makes_it_fail(mock, path, arguments):
-    async with AdminClient(**{"bootstrap_controllers": mock.bootstrap, **arguments}) as admin:
-        with pytest.raises(TypeError, match=f"^{path}: expected [^;]+$"):
-            await admin.describe_metadata_quorum()
-
-
-@pytest.mark.parametrize("name", ["request_timeout_ms", "connect_to", "expect_cluster_id", "resolve_canonical_names"])
-def test_config_names_the_setting_that_makes_it_fail(name):
-    with pytest.raises(TypeError, match=f"^{name}: expected .+, got object$"):
-        ClientConfig(**{name: object()})
-
-
-async def test_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
-    """The float timeout contradicts its annotation, but does not cause the error."""
-
-    def fail(_):
-        raise AttributeError("of the callback")
-
-    config = ClientConfig(request_timeout_ms=5e3)
-    async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config=config, on_retry=fail) as admin:
-        with pytest.raises(AttributeError, match="of the callback"):
-            await admin.describe_cluster()
-
-
-@pytest.mark.parametrize(
     ("name", "arguments", "text"),
     [
         ("delete_topics", [b"a"], "names: expected str or an iterable of str, got bytes"),
         ("delete_topics", [["a", None]], "names[1]: expected str, got None"),
+        ("delete_topics", [iter(["a", 7])], "names[1]: expected str, got int"),
         ("create_topics", [{"a": 3}], "topics: expected NewTopic or str or an iterable of NewTopic or str, got dict"),
         ("create_topics", [[NewTopic("a", "3")]], "topics[0].num_partitions: expected int or None, got str"),
         ("create_partitions", [{"a": 1.5}], "counts['a']: expected int, got float"),
@@ -114,18 +119,58 @@ async def test_error_of_a_callback_is_not_blamed_on_a_harmless_setting():
         ),
         ("update_features", [{"metadata.version": "4.4"}], "updates['metadata.version']: expected int, got str"),
         ("describe_configs", [None], "resource: expected Resource or str, got None"),
+        ("describe_configs", [Resource(AclOperation.ALL, "a")], "resource.type: expected ConfigResourceType (TOPIC, "),
+        ("unregister_broker", [True], "broker_id: expected int, got bool"),
         ("api_versions", ["3000"], "node: expected Node or int, got str"),
         ("alter_client_quotas", ["alice", {}], "entity: expected a mapping from str to str or None, got str"),
         ("request", [messages.MetadataRequest(), None], "answer: expected a subclass of Message, got None"),
+        ("request", [messages.MetadataRequest(), messages.MetadataResponse | None], "answer: expected a subclass"),
         ("request", [messages.MetadataRequest, None], "message: expected Message, got the class MetadataRequest"),
     ],
 )
-def test_type_error_reports_the_argument_path_and_the_types(mock, name, arguments, text):
+async def test_error_of_a_call_reports_the_argument_path_and_the_types(admin, name, arguments, text):
+    with pytest.raises(TypeError, match=f"^{re.escape(text)}"):
+        await getattr(admin, name)(*arguments)
+
+
+async def test_text_is_not_taken_for_a_flag(admin):
+    with pytest.raises(TypeError, match="assume_stopped: expected bool, got str"):
+        await admin.decommission_controller(9990, reregister=True, assume_stopped="false")
+
+
+async def test_unknown_code_of_an_enum_is_reported_with_the_members(admin):
+    with pytest.raises(ConfigError, match=r"changes\[0\]\.operation: expected one of SET, DELETE, .+, got 9"):
+        await admin.alter_configs("a", [ConfigChange("retention.ms", "1", 9)])
+
+
+@pytest.mark.parametrize(
+    ("arguments", "options", "text"),
+    [
+        ([], {}, "missing 1 required positional argument: 'topics'"),
+        (["a", True], {}, "takes 2 positional arguments but 3 were given"),
+        (["a"], {"dry_run": True}, "got an unexpected keyword argument 'dry_run'"),
+    ],
+)
+async def test_missing_or_surplus_argument_names_the_call(admin, arguments, options, text):
+    with pytest.raises(TypeError, match=rf"create_topics\(\) {text}"):
+        await admin.create_topics(*arguments, **options)
+
+
+def test_blocking_client_checks_a_call():
     with (
-        blocking.AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
-        pytest.raises(TypeError, match=f"^{re.escape(text)}"),
+        blocking.AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS) as admin,
+        pytest.raises(TypeError, match="broker_id: expected int, got str"),
     ):
-        getattr(admin, name)(*arguments)
+        admin.unregister_broker("1")
+
+
+def test_asyncio_client_checks_a_call():
+    async def unregister():
+        async with for_asyncio.AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS) as admin:
+            await admin.unregister_broker("1")
+
+    with pytest.raises(TypeError, match="broker_id: expected int, got str"):
+        asyncio.run(unregister())
 
 
 def test_mapping_of_settings_rejects_unknown_names():
@@ -141,22 +186,10 @@ def test_name_of_a_broker_must_be_an_id():
         admin.describe_configs(Resource(ConfigResourceType.BROKER, "one"))
 
 
-def test_error_in_a_callback_is_not_blamed_on_an_argument():
-    """``client_id`` and ``dry_run`` contradict their annotations here, but do not cause the error."""
+async def test_error_of_a_callback_is_raised_unchanged():
+    def fail(_):
+        raise AttributeError("of the callback")
 
-    def fail(line):
-        raise AttributeError("no attribute 'missing'")
-
-    config = ClientConfig(client_id=None)
-    with (
-        running(register="9990=4.0") as mock,
-        blocking.AdminClient(bootstrap_controllers=mock.bootstrap, config=config) as admin,
-        pytest.raises(AttributeError, match="no attribute 'missing'"),
-    ):
-        admin.decommission_controller(9990, reregister=True, dry_run=1, on_progress=fail)
-
-
-async def test_topic_call_names_an_invalid_argument_of_the_constructor():
-    with pytest.raises(TypeError, match="config: expected ClientConfig"):
-        async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, config="client.properties") as admin:
-            await admin.create_topics("orders")
+    async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, on_retry=fail) as admin:
+        with pytest.raises(AttributeError, match="of the callback"):
+            await admin.describe_cluster()

@@ -16,7 +16,7 @@ MATCH_ANY = 2
 @pytest.mark.parametrize(
     ("entity", "any_name", "match_type", "name"),
     [
-        ({"user": "alice"}, "", MATCH_NAME, "alice"),
+        ({"user": "alice"}, (), MATCH_NAME, "alice"),
         ({"user": None}, [], MATCH_DEFAULT, None),
         ({}, "user", MATCH_ANY, None),
         ({}, ["user"], MATCH_ANY, None),

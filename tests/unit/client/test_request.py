@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto import UnsupportedVersionError
+from kafkaproto import Message, UnsupportedVersionError
 from kafkaproto.client import UnsupportedByServerError
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.messages import (
@@ -88,9 +88,8 @@ def test_response_cannot_be_sent_as_a_request(admin):
         admin.request(MetadataResponse(), MetadataResponse)
 
 
-def test_union_without_the_response_is_an_error(admin):
-    with pytest.raises(TypeError, match="answer: the request was sent"):
-        admin.request(MetadataRequest(), DeleteTopicsResponse | FindCoordinatorResponse)
+def test_base_class_stands_for_any_response(admin):
+    assert type(admin.request(MetadataRequest(), Message)) is MetadataResponse
 
 
 def test_response_of_an_overlay_has_the_given_class():

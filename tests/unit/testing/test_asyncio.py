@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import asyncio
 import inspect
-from unittest.mock import MagicMock
+import uuid
 
 import pytest
 import trio
 
-from kafkaproto.client import AclBinding, AclBindingFilter, AdminClient
+from kafkaproto.client import AclBinding, AclBindingFilter, AdminClient, ConfigResourceType
 from kafkaproto.messages import MetadataRequest, MetadataResponse
 from mockcontroller import MockController, arunning, arunning_cluster, running
 from mockcontroller.failure_points.every_fault import aevery_fault
@@ -50,7 +50,7 @@ ADMIN_CALLS = [
     name for name, _ in inspect.getmembers(AdminClient, inspect.iscoroutinefunction) if not name.startswith("_")
 ]
 
-CHECKED_ARGUMENTS = {
+VALID_ARGUMENTS = {
     "mechanism": "SCRAM-SHA-256",
     "password": "secret",
     "message": MetadataRequest(),
@@ -60,8 +60,21 @@ CHECKED_ARGUMENTS = {
     "counts": {"orders": 2},
     "acls": AclBinding("TOPIC", "orders", "User:alice", "READ"),
     "filters": AclBindingFilter(),
+    "node": 1,
+    "broker_id": 1,
+    "controller_id": 1,
+    "voter_id": 1,
+    "directory_id": uuid.UUID(int=1),
+    "endpoints": [],
+    "user": "alice",
+    "entity": {"user": "alice"},
+    "values": {},
+    "resource": "orders",
+    "resource_type": ConfigResourceType.GROUP,
+    "changes": {},
+    "updates": {},
 }
-"""Valid values for the arguments that a call checks before it needs an event loop."""
+"""A value for each required parameter, since a call checks its arguments before it needs an event loop."""
 
 TIMEOUT_WITHOUT_REMEDY = r"\(after 0 s\)$"
 
@@ -127,6 +140,6 @@ def test_each_call_of_the_trio_client_names_the_asyncio_client(name: str) -> Non
     call = getattr(AdminClient(bootstrap_controllers="127.0.0.1:1"), name)
     parameters = inspect.signature(call).parameters.values()
     required = [parameter for parameter in parameters if parameter.default is parameter.empty]
-    arguments = {parameter.name: CHECKED_ARGUMENTS.get(parameter.name, MagicMock()) for parameter in required}
+    arguments = {parameter.name: VALID_ARGUMENTS[parameter.name] for parameter in required}
     with pytest.raises(RuntimeError, match=r"use kafkaproto\.client\.asyncio\.AdminClient"):
         asyncio.run(call(**arguments))
