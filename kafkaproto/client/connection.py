@@ -176,7 +176,7 @@ class Connection:
         if version is None:
             version = self.version_of(type(message))
         else:
-            self._require_version(type(message), version)
+            self.require_version(type(message), version)
 
         async with self._lock:
             await self._authenticate(deadline)
@@ -184,7 +184,7 @@ class Connection:
         self.has_answered = True
         return cast("R", response)
 
-    def _require_version(self, request: type[Message], version: int) -> None:
+    def require_version(self, request: type[Message], version: int) -> None:
         """Raise ``UnsupportedByServerError`` unless both sides support this version of the request."""
         common = self.list_common_versions(request)
         if version not in common:
