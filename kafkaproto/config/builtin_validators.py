@@ -90,12 +90,7 @@ def _is_non_negative_duration(text: str) -> bool:
 
 
 def _is_client_match(value: ConfigValue) -> bool:
-    """Return whether the value has the form ``PARAMETER=PATTERN``. Trailing ``=`` signs are ignored.
-
-    Raises ``ValueError`` for an invalid pattern, which a validator's caller treats as a rejection.
-    """
-    from kafkaproto.config.patterns import parse  # Imported here because it is rarely needed.
-
+    """Return whether the value has the form ``PARAMETER=PATTERN``. Trailing ``=`` signs are ignored."""
     parameter, *patterns = str(value).rstrip("=").split("=")
     if len(patterns) != 1 or parameter.strip(TRIMMED) not in _CLIENT_MATCH_PARAMETERS:
         return False
@@ -106,9 +101,12 @@ def _is_client_match(value: ConfigValue) -> bool:
     with warnings.catch_warnings():
         # Python warns about nested character sets, which are valid in Java.
         warnings.simplefilter("ignore", FutureWarning)
-        # The pattern is only parsed. Compiling a set of non-ASCII characters takes milliseconds, and clients may send
-        # thousands of patterns.
-        parse(pattern)
+        try:
+            # A client's pattern is only parsed. re.compile rejects a lookbehind of varying length, which Java accepts,
+            # and takes milliseconds for each set of non-ASCII characters.
+            re._parser.parse(pattern)  # type: ignore[attr-defined]  # noqa: SLF001
+        except validators.PATTERN_ERRORS:
+            return False
     return True
 
 

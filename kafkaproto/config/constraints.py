@@ -18,8 +18,7 @@ by release (`BUILTIN`) apply only on request. A TOML file looks like this::
                                     # empty = true and any = true; the value must satisfy every rule that is given
     source = "illustrative"
 
-A pattern uses the syntax of Python's ``re`` and must match the whole value. Matching takes linear time for any value.
-In return, a pattern cannot use backreferences, and can use a lookahead (``(?!...)``) only at its beginning.
+A pattern uses the syntax of Python's ``re`` and must match the whole value.
 
 A Python file may define ``CONSTRAINTS``, an iterable of `Constraint`. It may also define the functions ``broker`` and
 ``topic``, which receive a `ConfigDef` and add definitions and constraints to it. The file is executed, so it can run

@@ -6,11 +6,15 @@ never contains the value. Null and NaN are treated as in Kafka 4.4's ``ConfigDef
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
 from kafkaproto.config.values import ConfigValue, text_of
+
+PATTERN_ERRORS = (re.error, OverflowError, RecursionError)
+"""What ``re`` raises for an invalid pattern, an excessive count, and too many nested groups."""
 
 
 class Validator(Protocol):
@@ -117,13 +121,13 @@ def non_empty() -> Validator:
 def regex(pattern: str, rule: str = "") -> Validator:
     """Require a string that fully matches a pattern in Python's ``re`` syntax. Null is rejected.
 
-    Raises ``ValueError`` if `Pattern` rejects the pattern.
+    Raises ``ValueError`` if the pattern is invalid.
     """
-    # Imported here because patterns are rarely needed.
-    from kafkaproto.config.patterns import Pattern
-
-    matches = Pattern(pattern).matches
-    return Check(rule or f"must match {pattern}", lambda value: isinstance(value, str) and matches(value))
+    try:
+        fullmatch = re.compile(pattern).fullmatch
+    except PATTERN_ERRORS as error:
+        raise ValueError(f"{pattern!r} is not a valid pattern: {error}") from None
+    return Check(rule or f"must match {pattern}", lambda value: isinstance(value, str) and bool(fullmatch(value)))
 
 
 class DistinctEntries(Check):

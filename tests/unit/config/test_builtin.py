@@ -259,7 +259,7 @@ def test_invalid_group_config_is_rejected(name: str, text: str) -> None:
     assert definitions("group").violations(name, text, metadata_version=None) != []
 
 
-@pytest.mark.parametrize("pattern", [r"(?<n>x)\k<n>", r"\p{Alpha}+", r"\Q[\E", "[a[b]&&c]", "a++"])
+@pytest.mark.parametrize("pattern", [r"(?<n>x)\k<n>", r"\p{Alpha}+", r"\Q[\E", "[a[b]&&c]", "a++", "(?<!a|bc)d"])
 def test_client_metrics_match_accepts_java_patterns(pattern: str) -> None:
     """KIP-714 specifies Java's syntax."""
     assert definitions("client_metrics").violations("match", f"client_id={pattern}", metadata_version=None) == []

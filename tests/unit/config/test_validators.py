@@ -50,6 +50,7 @@ CASES = [
     Case(validators.empty(), rule="must be empty", accepted=["", (), None], rejected=["a", ("",), 0]),
     Case(validators.non_empty(), rule="must not be empty", accepted=["a", ("a",), None], rejected=["", ()]),
     Case(validators.regex("a+"), rule="must match a+", accepted=["aa"], rejected=["aab", "baa", "", None, "a\n"]),
+    Case(validators.regex(r"(.)(?!a).\1"), rule=r"must match (.)(?!a).\1", accepted=["xbx"], rejected=["xax", "xby"]),
     Case(validators.regex("a", "must be a"), rule="must be a", accepted=["a"], rejected=["b"]),
     Case(
         validators.list_of(),
@@ -92,9 +93,10 @@ def test_empty_range_is_rejected() -> None:
         validators.range_of(low=2, high=1)
 
 
-def test_invalid_pattern_is_rejected() -> None:
-    with pytest.raises(ValueError, match=r"'\(' is not a valid pattern"):
-        validators.regex("(")
+@pytest.mark.parametrize("pattern", ["(", "a{99999999999}", "(" * 5000 + ")" * 5000], ids=["syntax", "count", "depth"])
+def test_invalid_pattern_is_rejected(pattern: str) -> None:
+    with pytest.raises(ValueError, match="' is not a valid pattern: "):
+        validators.regex(pattern)
 
 
 def draw_bounds(rng: random.Random) -> tuple[float | None, float | None]:
