@@ -20,7 +20,6 @@ from typing import IO, Any, NamedTuple
 
 from kafkaproto.tar_headers import is_tar_header
 from kafkaproto.tools.runner import ToolError
-from kafkaupgrade.inspection.client_evidence.archive_index import ArchiveIndex
 from kafkaupgrade.inspection.client_evidence.archives import (
     Member,
     UnreadPartError,
@@ -47,13 +46,10 @@ COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
 _DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
 _UNREAD_PART = (
-    "it is damaged, truncated, a later volume or joined to another file, so a part was not read; "
-    "unpack volumes first, and pass joined files separately"
+    "it is damaged, truncated or joined to another file, so a part was not read; pass joined files separately"
 )
-_OUTSIDE_LINK = "it is a link that leads out of the archive; pack its target instead, with tar -h or zip without -y"
-_ONLY_LISTED = (
-    "the incremental archive lists it, but does not contain it; "
-    "make sure that it is readable and not excluded, and pack the logs without -g"
+_SPECIAL_MEMBER = (
+    "it is a link, a special file, or part of an incremental or split archive; unpack the archive, and pass its files"
 )
 
 
@@ -198,23 +194,21 @@ def _run_decompressor(program: str, source: Source, path: Path | None) -> Iterat
 
 
 def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source]:
-    """Yield the files. An empty source stands for a missing file, and for an empty or damaged archive."""
-    has_files = False
-    index = ArchiveIndex()
+    """Yield the members. An empty source stands for one that is not a file, and for an empty or damaged archive."""
+    has_members = False
     try:
         for member in members:
-            index.add(member)
-            if member.content is not None:
-                has_files = True
-                yield _open_source(f"{archive.name}:{member.name}", member.content, [])
+            has_members = True
+            name = f"{archive.name}:{member.name}"
+            if member.content is None:
+                yield Source(name, b"", io.BytesIO(), [_SPECIAL_MEMBER])
+            else:
+                yield _open_source(name, member.content, [])
     except UnreadPartError:
         archive.damage[:] = [_UNREAD_PART]
     # zipfile raises RuntimeError for an encrypted member or an unknown compression, and ValueError for a damaged name.
     except (*_DAMAGE_ERRORS, RuntimeError, ValueError):
         archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
 
-    for names, reason in ((index.list_outside_links(), _OUTSIDE_LINK), (index.list_missing_names(), _ONLY_LISTED)):
-        for name in names:
-            yield Source(f"{archive.name}:{name}", b"", io.BytesIO(), [reason])
-    if not has_files or archive.damage:
+    if not has_members or archive.damage:
         yield archive._replace(head=b"", stream=io.BytesIO())

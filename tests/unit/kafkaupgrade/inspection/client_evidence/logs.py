@@ -69,3 +69,8 @@ def read(directory, content, release="4.4"):
 
 def list_ids(evidence):
     return [client.client_id for client in evidence.clients]
+
+
+def list_unchecked_names(evidence):
+    """Return the names of an archive's members that are not checked."""
+    return [file.name.partition(":")[2] for file in evidence.files if file.gaps]

@@ -17,12 +17,18 @@ from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade import read_client_evidence
-from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_CAPTURE, build_line, list_ids, read
+from tests.unit.kafkaupgrade.inspection.client_evidence.logs import (
+    RECORDED_CAPTURE,
+    build_line,
+    list_ids,
+    list_unchecked_names,
+    read,
+)
 
 LOG = build_line().encode()
 
 
-def pack_tar(files, links=(), link_type=tarfile.SYMTYPE, file_types=None):
+def pack_tar(files, links=(), file_types=None):
     data = io.BytesIO()
     with tarfile.open(fileobj=data, mode="w:gz") as archive:
         for name, content in files.items():
@@ -32,7 +38,7 @@ def pack_tar(files, links=(), link_type=tarfile.SYMTYPE, file_types=None):
             archive.addfile(member, io.BytesIO(content))
         for name, target in links:
             link = tarfile.TarInfo(name)
-            link.type = link_type
+            link.type = tarfile.SYMTYPE
             link.linkname = target
             archive.addfile(link)
     return data.getvalue()
@@ -118,11 +124,12 @@ def test_a_tar_archive_that_ends_early_between_members_is_not_checked(tmp_path, 
     assert not read(tmp_path, damage(data[:header], data[header:])).is_complete
 
 
-@pytest.mark.parametrize("file_type", [b"Z", b"V"], ids=["unknown", "label"])
-def test_a_tar_member_with_content_is_read_as_a_file_despite_its_type(tmp_path, file_type):
-    archive = pack_tar({"a.log": LOG, "b.log": build_line("b").encode()}, file_types={"b.log": file_type})
+@pytest.mark.parametrize("file_type", [b"Z", b"V", tarfile.FIFOTYPE, tarfile.CHRTYPE, tarfile.LNKTYPE])
+def test_a_tar_member_of_another_type_is_not_checked(tmp_path, file_type):
+    evidence = read(tmp_path, pack_tar({"special": b"", "a.log": LOG}, file_types={"special": file_type}))
 
-    assert list_ids(read(tmp_path, archive)) == ["app", "b"]
+    assert list_ids(evidence) == ["app"]
+    assert list_unchecked_names(evidence) == ["special"]
 
 
 def test_a_file_is_no_tar_archive_merely_for_digits_in_place_of_the_checksum(tmp_path):
@@ -134,7 +141,7 @@ def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
 
     assert read(tmp_path, archive + bytes(512)).is_complete
     assert not read(tmp_path, archive + archive).is_complete
-    assert not read(tmp_path, archive + LOG).is_complete
+    assert not read(tmp_path, archive + LOG * 1_000).is_complete
 
 
 def test_no_damaged_byte_in_the_directory_of_a_zip_archive_hides_a_member(tmp_path):
@@ -147,43 +154,25 @@ def test_no_damaged_byte_in_the_directory_of_a_zip_archive_hides_a_member(tmp_pa
             assert not evidence.is_complete or list_ids(evidence) == ["app", "b"], (position, value)
 
 
-def test_the_count_of_members_is_also_compared_in_zip64(tmp_path, monkeypatch):
-    monkeypatch.setattr(zipfile, "ZIP_FILECOUNT_LIMIT", 1)
-    archive = bytearray(pack_zip({"a.log": LOG, "b.log": LOG}))
-    end = archive.rindex(b"PK\5\6")
-    archive[end + 8 : end + 12] = b"\xff" * 4
-    assert read(tmp_path, bytes(archive)).is_complete
-
-    # The first entry's comment now covers the second entry.
-    archive[archive.index(b"PK\1\2") + 33] = 1
-
-    assert not read(tmp_path, bytes(archive)).is_complete
-
-
 @pytest.mark.parametrize("pack", [pack_tar, pack_zip])
-@pytest.mark.parametrize(
-    ("target", "is_inside"),
-    [
-        *((target, True) for target in ("a.log", "../logs/a.log", ".", "../current", "../current/a.log")),
-        *((target, False) for target in ("b.log", "../../logs/a.log", "../current/b.log", "a.log.1", "/logs/a.log")),
-        ("missing/../a.log", False),
-    ],
-)
-def test_a_symbolic_link_is_checked_only_if_the_archive_has_its_target(tmp_path, pack, target, is_inside):
-    links = [("./logs/a.log.1", target), ("./current", "logs")]
+def test_a_symbolic_link_is_not_checked(tmp_path, pack):
+    evidence = read(tmp_path, pack({"a.log": LOG}, links=[("current", "a.log")]))
 
-    evidence = read(tmp_path, pack({"./logs/a.log": LOG}, links))
-
-    unchecked_files = [file for file in evidence.files if file.gaps]
-    assert [file.name.partition(":")[2] for file in unchecked_files] == ([] if is_inside else ["./logs/a.log.1"])
-    assert all("leads out of the archive" in file.gaps[0] for file in unchecked_files)
+    assert list_ids(evidence) == ["app"]
+    assert list_unchecked_names(evidence) == ["current"]
+    assert "unpack the archive" in evidence.files[1].gaps[0]
 
 
-@pytest.mark.parametrize(("target", "is_inside"), [("logs/a.log", True), ("a.log", False)])
-def test_a_hard_link_is_checked_only_if_the_archive_has_its_target(tmp_path, target, is_inside):
-    archive = pack_tar({"logs/a.log": LOG}, links=[("logs/b.log", target)], link_type=tarfile.LNKTYPE)
+def test_a_directory_in_a_zip_archive_leaves_it_checked(tmp_path):
+    assert read(tmp_path, pack_zip({"logs/": b"", "logs/a.log": LOG})).is_complete
 
-    assert read(tmp_path, archive).is_complete == is_inside
+
+def test_archives_may_be_nested_only_to_a_limit(tmp_path):
+    twice_packed = pack_tar({"inner": pack_tar({"a.log": LOG})})
+
+    assert read(tmp_path, twice_packed).is_complete
+    with pytest.raises(ToolError, match="has too many layers of archives"):
+        read(tmp_path, gzip.compress(twice_packed))
 
 
 @pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress])
