@@ -1,7 +1,8 @@
 """Reads the text files that users supply: properties, TOML, JSON, PEM and hex dumps.
 
-A byte order mark (BOM), UTF-16 and CRLF line endings give the same text as the clean file. Errors do not quote
-values, which may be secret, but a TOML error may name a key or an invalid character. The caller adds the file name.
+A byte order mark (BOM) selects UTF-8 or UTF-16. Without one, the caller's encoding applies, and nothing is guessed.
+Errors do not quote values, which may be secret, but a TOML error may name a key or an invalid character. The caller
+adds the file name.
 """
 
 from __future__ import annotations
@@ -13,6 +14,8 @@ from os import PathLike
 from pathlib import Path
 from typing import IO, Any
 
+import webencodings
+
 from kafkaproto.errors import KafkaProtoError
 
 MAX_FILE_BYTES = 16 * 1024 * 1024
@@ -23,54 +26,35 @@ MAX_NESTING = 100
 
 _DEFAULT_KIND = "a configuration file"
 _READ_CHUNK_BYTES = 2**16
-_UTF16_SAMPLE_BYTES = 8
-
-_BOMS = {
-    codecs.BOM_UTF8: "UTF-8",
-    codecs.BOM_UTF32_LE: "UTF-32-LE",  # starts with the BOM of UTF-16-LE, so it comes first
-    codecs.BOM_UTF32_BE: "UTF-32-BE",
-    codecs.BOM_UTF16_LE: "UTF-16-LE",
-    codecs.BOM_UTF16_BE: "UTF-16-BE",
-}
 
 
 class TextFileError(KafkaProtoError, ValueError):
     """The input is too large, is not text, or has invalid syntax."""
 
 
-def detect_encoding(data: bytes) -> str | None:
-    """Return the encoding that a BOM declares, UTF-16 if the data start with ASCII text in it, or else ``None``."""
-    for bom, encoding in _BOMS.items():
-        if data.startswith(bom):
-            return encoding
-
-    even_bytes = data[0:_UTF16_SAMPLE_BYTES:2]
-    odd_bytes = data[1:_UTF16_SAMPLE_BYTES:2]
-    # A single character is too little evidence.
-    if len(odd_bytes) <= 1:
-        return None
-    if _looks_like_utf16(low_bytes=even_bytes, high_bytes=odd_bytes):
-        return "UTF-16-LE"
-    if _looks_like_utf16(low_bytes=odd_bytes, high_bytes=even_bytes):
-        return "UTF-16-BE"
-    return None
-
-
-def _looks_like_utf16(low_bytes: bytes, high_bytes: bytes) -> bool:
-    """Return whether all high bytes are zero, and no low byte is a control character other than white space."""
-    return not any(high_bytes) and all(byte >= ord(" ") or byte in b"\t\n\r" for byte in low_bytes)
+def decode_bytes(data: bytes, default: str) -> tuple[str, str]:
+    """Return the content with Unix line endings, and the name of its encoding. Raises ``TextFileError``."""
+    # As a label, ISO-8859-1 would mean windows-1252 to this library.
+    default_encoding = webencodings.Encoding(default, codecs.lookup(default))
+    try:
+        text, encoding = webencodings.decode(data, default_encoding, errors="strict")
+        # A script that copies a file may put a second BOM before the first.
+        return text.lstrip("\ufeff").replace("\r\n", "\n").replace("\r", "\n"), encoding.name.upper()
+    except UnicodeDecodeError as error:
+        line = error.object[: error.start].decode(error.encoding).count("\n") + 1
+        reason = f"invalid {error.encoding.upper()} in line {line}; save the file as UTF-8"
+    # Raised outside the handler, because the context would hold the content.
+    raise TextFileError(reason)
 
 
 def decode_text(data: bytes, default: str = "UTF-8") -> str:
-    """Decode with the detected encoding or else ``default``, and normalize line endings. Raises ``TextFileError``."""
-    encoding = detect_encoding(data) or default
-    try:
-        text = data.decode(encoding).lstrip("\ufeff")
-        return text.replace("\r\n", "\n").replace("\r", "\n")
-    except UnicodeDecodeError as error:
-        line = data.count(b"\n", 0, error.start) + 1
-    # Raised outside the handler, because the context would hold the content.
-    raise TextFileError(f"invalid {encoding} in line {line}; save the file as UTF-8")
+    """Decode like `decode_bytes`, and also raise ``TextFileError`` if the content is not text."""
+    text, _ = decode_bytes(data, default)
+    if "\0" in text:
+        raise TextFileError(
+            f"contains NUL bytes, so it is binary, UTF-32, or UTF-16 without a byte order mark; expected {default} text"
+        )
+    return text
 
 
 def read_up_to(file: IO[bytes], limit: int) -> bytes:
@@ -92,10 +76,7 @@ def read_small_file(path: str | PathLike[str], *, kind: str = _DEFAULT_KIND) -> 
 
 def read_text_file(path: str | PathLike[str], default: str = "UTF-8", *, kind: str = _DEFAULT_KIND) -> str:
     """Read and decode a file, which an error calls ``kind``. Raises ``OSError`` or ``TextFileError``."""
-    text = decode_text(read_small_file(path, kind=kind), default)
-    if "\0" in text:
-        raise TextFileError("contains NUL bytes; expected a text file")
-    return text
+    return decode_text(read_small_file(path, kind=kind), default)
 
 
 def parse_json(text: str) -> Any:

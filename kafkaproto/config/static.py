@@ -12,7 +12,7 @@ from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, text_of
-from kafkaproto.text_files import TextFileError, detect_encoding, read_small_file, read_text_file
+from kafkaproto.text_files import TextFileError, decode_bytes, read_small_file, read_text_file
 
 _KAFKA_ENCODING = "ISO-8859-1"
 _SEPARATOR = re.compile(r"[\s=:]")
@@ -21,8 +21,8 @@ _SEPARATOR = re.compile(r"[\s=:]")
 def read_properties(source: str | PathLike[str]) -> dict[str, str]:
     """Read the entries of a ``.properties`` file, given its path or its text. The last of duplicate names wins.
 
-    A ``str`` is a path if it names a file or is a single word. A file is ISO-8859-1, as in Kafka, unless it has a BOM
-    or is UTF-16. Placeholders are left to ``ResolvedProperties``. Raises ``OSError`` or ``ConfigError``.
+    A ``str`` is a path if it names a file or is a single word. A file is ISO-8859-1, as in Kafka, unless it has a
+    BOM. Placeholders are left to ``ResolvedProperties``. Raises ``OSError`` or ``ConfigError``.
     """
     is_text = isinstance(source, str) and _is_text(source)
     try:
@@ -41,8 +41,8 @@ def check_kafka_encoding(path: str | PathLike[str]) -> None:
     """Raise ``ConfigError`` if Kafka would read a property of this file differently than `read_properties`."""
     intended = read_properties(Path(path))
     data = read_small_file(path)
-    encoding = detect_encoding(data)
-    if encoding is None:
+    _, encoding = decode_bytes(data, _KAFKA_ENCODING)
+    if encoding == _KAFKA_ENCODING:
         return
 
     try:

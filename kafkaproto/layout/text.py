@@ -49,5 +49,9 @@ def text_in(data: bytes) -> str | None:
         text = data.decode("utf-8-sig")
     except UnicodeDecodeError:
         return None
-    is_printable = all(char.isprintable() or char.isspace() for char in set(text))
-    return text if is_printable else None
+    return text if is_printable(text) else None
+
+
+def is_printable(text: str) -> bool:
+    """Return whether the text has only printable characters and white space."""
+    return all(char.isprintable() or char.isspace() for char in set(text))

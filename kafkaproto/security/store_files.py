@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from kafkaproto.config.values import TRIMMED, ConfigError
 from kafkaproto.security import jks
 from kafkaproto.security.system_properties import read_system_properties
-from kafkaproto.text_files import decode_text, read_small_file
+from kafkaproto.text_files import decode_bytes, read_small_file
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes
@@ -218,7 +218,7 @@ class _Store:
         """Read the file of ``source``. Raises ``ConfigError`` if it is unreadable or a JCEKS store."""
         try:
             data = read_small_file(source.file, kind="a key store or trust store")
-            text = decode_text(data, "ISO-8859-1")
+            text, _ = decode_bytes(data, "ISO-8859-1")
         except OSError as error:
             raise source.error(f"can't be read: {error.strerror or error}") from None
         except ValueError as error:

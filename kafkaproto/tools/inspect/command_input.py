@@ -7,7 +7,6 @@ from __future__ import annotations
 
 import argparse
 import io
-import re
 import sys
 import zlib
 from collections.abc import Callable, Iterator, Sequence
@@ -19,9 +18,9 @@ from kafkaproto.captures.capture import Capture, read_input, stream_capture
 from kafkaproto.captures.dumps import DumpError, from_base64, from_hex, read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.captures.pcap_reader import Packet, is_capture, read_packets
-from kafkaproto.layout.text import text_in
+from kafkaproto.layout.text import is_printable
 from kafkaproto.sets import SchemaSet
-from kafkaproto.text_files import TextFileError, decode_text, detect_encoding, parse_json, read_up_to
+from kafkaproto.text_files import TextFileError, decode_text, parse_json, read_up_to
 
 TOOL = "kafkaproto"
 
@@ -34,8 +33,6 @@ _FILE_BUFFER_BYTES = 2**17
 
 _MAGIC_BYTES = 4
 """The number of leading bytes that identify a capture or a compressed file."""
-
-_PRINTABLE_ASCII_RUN = "[ -~]{6}"
 
 _GZIP_MAGIC = b"\x1f\x8b\x08"
 _UNSUPPORTED_COMPRESSIONS = {
@@ -136,26 +133,21 @@ def _decode_blocks(source: str, text_or_stream: IO[bytes] | str, form: str | Non
     if compression is not None:
         raise InputError(f"{source}: compressed with {compression}; decompress it, or use gzip")
 
-    text = _decode_if_text(data)
-    if text is not None:
-        return _TEXT_DECODERS[form](text)
-    if form is not None:
-        raise InputError(f"{source}: not text; use --raw for binary input")
-    return [data]
-
-
-def _decode_if_text(data: bytes) -> str | None:
-    """Return the data as text, or ``None`` if it is binary."""
-    if detect_encoding(data) in (None, "UTF-8"):
-        return text_in(data)
     try:
-        text = decode_text(data)
-    except TextFileError:
-        return None
-    # A short binary message can look like UTF-16, so the text must have a run of printable ASCII characters.
-    if not re.search(_PRINTABLE_ASCII_RUN, text):
-        return None
-    return text_in(text.encode())
+        text = _decode_printable_text(data)
+    except TextFileError as error:
+        if form is None:
+            return [data]
+        raise InputError(f"{source}: {error}; use --raw for binary input") from None
+    return _TEXT_DECODERS[form](text)
+
+
+def _decode_printable_text(data: bytes) -> str:
+    """Raises ``TextFileError`` if the data is binary."""
+    text = decode_text(data)
+    if not is_printable(text):
+        raise TextFileError("not text")
+    return text
 
 
 def _read_whole(source: str, stream: IO[bytes]) -> bytes:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import codecs
 import re
 from collections.abc import Iterator
 from functools import partial
 
-from kafkaproto.text_files import detect_encoding
+import webencodings
+
 from kafkaupgrade.inspection.client_evidence.log_records import MAX_LAYOUT_BYTES, RECORD_END, RECORD_START
 from kafkaupgrade.inspection.client_evidence.sources import Source
 
@@ -51,12 +51,12 @@ def _find_block_end(block: bytes) -> int:
 
 def _iter_chunks(source: Source) -> Iterator[bytes]:
     chunks = iter(partial(source.stream.read, BLOCK_BYTES), b"")
-    encoding = detect_encoding(source.head)
-    if encoding in (None, "UTF-8"):
+    # PowerShell redirects output as UTF-16, with a byte order mark. UTF-8 is searched without being decoded.
+    _, encoding = webencodings.decode(source.head, webencodings.UTF8)
+    if encoding is webencodings.UTF8:
         return chunks
-    # PowerShell redirects output as UTF-16.
-    assert encoding is not None
-    return map(str.encode, codecs.iterdecode(chunks, encoding, errors="replace"))
+    texts, _ = webencodings.iter_decode(chunks, encoding)
+    return map(str.encode, texts)
 
 
 def find_previous_start(block: bytes, position: int) -> int:

@@ -6,7 +6,7 @@ import pytest
 import trustme
 
 from kafkaproto import SchemaSet
-from kafkaproto.config import load_constraints, read_properties
+from kafkaproto.config import ConfigError, load_constraints, read_properties
 from kafkaproto.security.stores import ssl_context
 from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller.node.plan import Plan
@@ -49,6 +49,29 @@ def test_certificate_is_read_in_every_encoding(encode, tmp_path):
 def test_properties_without_a_bom_are_latin_1(tmp_path):
     assert read_properties(save(tmp_path / "p", "a=é".encode())) == {"a": "Ã©"}
     assert read_properties(save(tmp_path / "p", "a=é".encode("utf-8-sig"))) == {"a": "é"}
+
+
+def test_each_byte_of_properties_is_the_character_that_java_reads(tmp_path):
+    """windows-1252 has other characters, or none, from 0x80 to 0x9F."""
+    codes = range(0x80, 0x100)
+    assert read_properties(save(tmp_path / "p", b"a=" + bytes(codes))) == {"a": "".join(map(chr, codes))}
+
+
+@pytest.mark.parametrize("read", [read_properties, load_constraints])
+@pytest.mark.parametrize(
+    ("data", "cause"),
+    [
+        ("a=1\n".encode("utf-16-le"), "UTF-16 without a byte order mark"),
+        ("a=1\n".encode("utf-16-be"), "UTF-16 without a byte order mark"),
+        ("a=1\n".encode("utf-32"), "UTF-32"),
+        (b"\xef\xbb\xbf\na=\xe9\n", "invalid UTF-8 in line 2"),
+        ("\ufeff# \u010a\na=1".encode("utf-16-le")[:-1], "invalid UTF-16-LE in line 2"),
+    ],
+    ids=["utf-16-le", "utf-16-be", "utf-32", "wrong bom", "cut off"],
+)
+def test_error_names_the_file_that_cannot_be_decoded_and_the_cause(read, data, cause, tmp_path):
+    with pytest.raises(ConfigError, match=f"settings.toml.*{cause}"):
+        read(save(tmp_path / "settings.toml", data))
 
 
 def format_storage(directory, *, first_line, encoding):

@@ -86,9 +86,14 @@ def test_the_size_of_a_block_changes_nothing(tmp_path, monkeypatch, seed):
                 assert read(tmp_path, text) == expected, size
 
 
-@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "utf-16-le", "utf-32"])
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16"])
 def test_a_log_that_windows_has_saved_is_read(tmp_path, encoding):
     assert list_ids(read(tmp_path, build_line("café").encode(encoding))) == ["café"]
+
+
+@pytest.mark.parametrize("encoding", ["utf-16-le", "utf-16-be", "utf-32"])
+def test_a_log_in_another_encoding_is_not_checked(tmp_path, encoding):
+    assert not read(tmp_path, build_line().encode(encoding)).is_complete
 
 
 @pytest.mark.parametrize("release", ["3.9", "4.0", "4.1", "4.4"])
