@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import BinaryIO
 
 ROWS = 24
+ERASE_LINE = "\x1b[2K"
 
 _PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
 _COMMAND = re.compile(r"(\$| +) (kafka-[a-z-]+|sh) ")
@@ -38,8 +39,7 @@ def running_on_terminal(arguments: Sequence[str], columns: int, directory: Path)
 def _iter_lines(screen: BinaryIO) -> Iterator[str]:
     try:
         for line in screen:
-            # What precedes a carriage return is an erased status line.
-            yield line.decode().rstrip().rpartition("\r")[2]
+            yield line.decode().rstrip()
     except OSError as error:
         # Linux reports the end of the output in this way.
         if error.errno != errno.EIO:

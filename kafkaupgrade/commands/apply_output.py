@@ -12,9 +12,9 @@ from datetime import UTC, datetime
 
 from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import visible
+from kafkaproto.tools.status_line import StatusLine
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.findings import RuleResult
-from kafkaupgrade.commands.status_line import StatusLine
 from kafkaupgrade.commands.terminal import fit_paragraph, measure_width
 from kafkaupgrade.inspection.wait_clock import WaitStatus
 from kafkaupgrade.rendering.report import render_text
@@ -45,7 +45,7 @@ class EventPrinter:
     def show_wait(self, status: WaitStatus) -> None:
         """Show the times of a wait on a terminal."""
         if not self._is_in_line:
-            self._status_line.show(status)
+            self._status_line.show(status.format_line())
 
     def erase_wait(self) -> None:
         """Make room for other output."""

@@ -2,34 +2,19 @@
 
 from __future__ import annotations
 
-import sys
-import time
 from collections.abc import Sequence
 
 from kafkaproto.tools.runner import ToolError
+from kafkaproto.tools.status_line import StatusLine
 from kafkaupgrade.facts.client_evidence import ClientEvidence
-from kafkaupgrade.inspection.client_evidence.reading import ReadProgress, read_client_evidence, read_with_progress
+from kafkaupgrade.inspection.client_evidence.reading import ReadProgress, read_with_progress
 
 
 def read_evidence(names: Sequence[str], release_version: str) -> ClientEvidence:
     """Return the evidence. Raises like ``read_client_evidence``."""
-    if sys.stderr is None or not sys.stderr.isatty():
-        return read_client_evidence(names, release_version)
-    # These imports take as long as reading 100 MB.
-    from kafkaproto.kraft.log_reading.progress import EVERY_S, SHOWN_AFTER_S
-    from kafkaupgrade.commands.status_line import StatusLine
-
     line = StatusLine()
-    next_update = time.monotonic() + SHOWN_AFTER_S
-
-    def show(progress: ReadProgress) -> None:
-        nonlocal next_update
-        if time.monotonic() >= next_update:
-            next_update = time.monotonic() + EVERY_S
-            line.show_text(_format_progress(progress))
-
     try:
-        return read_with_progress(names, release_version, show)
+        return read_with_progress(names, release_version, line.follow(_format_progress) if line.is_terminal else None)
     finally:
         line.erase()
 

@@ -182,7 +182,7 @@ def _parse_unseen(text: str) -> list[int | str]:
 
 async def run_gate(options: argparse.Namespace) -> Assessment:
     """Run the gate, and print each distinct reason to wait. Raises ``ClientError``, ``GoalError`` or ``ToolError``."""
-    from kafkaupgrade.commands.status_line import StatusLine
+    from kafkaproto.tools.status_line import StatusLine
     from kafkaupgrade.inspection.wait_clock import WaitClock, WaitStatus
 
     wait = _build_wait(options)
@@ -219,7 +219,10 @@ async def run_gate(options: argparse.Namespace) -> Assessment:
             if not status_line.is_shown:
                 print_line(status.describe())
 
-        clock = WaitClock("reading the cluster", remind, status_line.show if status_line.is_terminal else None)
+        def show_wait(status: WaitStatus) -> None:
+            status_line.show(status.format_line())
+
+        clock = WaitClock("reading the cluster", remind, show_wait if status_line.is_terminal else None)
         try:
             async with clock.running():
                 return await wait(inputs | callbacks, clock, print_reason)

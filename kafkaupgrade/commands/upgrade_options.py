@@ -9,7 +9,7 @@ import re
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
-from functools import cache
+from functools import cache, partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -358,14 +358,16 @@ def show_inspection(source: Path | None, inputs: dict[str, Any], program: str) -
     """Yield the callbacks that show an inspection's progress and notices, and raise ``ToolError`` for invalid input."""
     from kafkaproto.errors import SchemaError
     from kafkaproto.kraft.log_reading.errors import DirectoryError
-    from kafkaproto.kraft.log_reading.progress import ProgressLine
+    from kafkaproto.kraft.log_reading.progress import progress_text
+    from kafkaproto.tools.status_line import StatusLine
 
     location = source or inputs["bootstrap_controllers"] or inputs["bootstrap_servers"]
-    progress = ProgressLine(f"reading {location}")
-    replay_progress = ProgressLine("replaying with --kafka-home")
+    line = StatusLine()
+    progress = line.follow(partial(progress_text, f"reading {location}"))
+    replay_progress = line.follow(partial(progress_text, "replaying with --kafka-home"))
 
     def notify(text: str) -> None:
-        progress.end()
+        line.erase()
         print_message(program, text)
 
     try:
@@ -376,8 +378,7 @@ def show_inspection(source: Path | None, inputs: dict[str, Any], program: str) -
     except SchemaError as error:
         raise ToolError(f"--schemas: {error}") from None
     finally:
-        progress.end()
-        replay_progress.end()
+        line.erase()
 
 
 def print_assessment(assessment: Assessment, form: str, *, verbose: bool = False) -> None:

@@ -37,6 +37,12 @@ class WaitStatus(NamedTuple):
         """Return the reason with the times."""
         return f"{self.reason} ({self.format_times()})"
 
+    def format_line(self) -> str:
+        """Return the text of a terminal's status line. The reason comes last, since the line may be cut off."""
+        node = "" if self.node_id is None else f"[node {self.node_id}] "
+        text = f"({self.format_times()}) {node}{self.reason}"
+        return f"{self.progress} | {text}" if self.progress else text
+
 
 def _format_duration(seconds: int) -> str:
     return f"{seconds // 60}:{seconds % 60:02}"

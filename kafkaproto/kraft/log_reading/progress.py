@@ -1,53 +1,13 @@
-"""Shows the progress of a load on a terminal. Nothing is shown for a short load, or without a terminal."""
+"""Describes the progress of a load."""
 
 from __future__ import annotations
 
-import sys
-from typing import TextIO
-
 from kafkaproto.kraft.log_reading.replay import Progress
-
-SHOWN_AFTER_S = 1.0
-"""How long a load runs before its progress is shown."""
-EVERY_S = 0.2
-"""The minimum interval between updates of the line."""
 
 _MIN_FRACTION = 1e-9
 """Prevents a division by zero before anything has been read."""
 _MINUTES_FROM_S = 100
 """The duration from which times are shown in minutes."""
-
-
-class ProgressLine:
-    """A line on a terminal that is rewritten when it is called with a `Progress`. ``what`` is its label."""
-
-    def __init__(self, what: str, stream: TextIO | None = None) -> None:
-        self._label = what
-        self._stream = sys.stderr if stream is None else stream
-        self._is_terminal = self._stream.isatty()
-        self._next_update_s = SHOWN_AFTER_S
-        self._width = 0
-
-    def __call__(self, progress: Progress) -> None:
-        if not self._is_terminal or progress.seconds < self._next_update_s:
-            return
-        self._next_update_s = progress.seconds + EVERY_S
-        self.show(progress_text(self._label, progress))
-
-    def end(self) -> None:
-        """Erase the line, if it was shown."""
-        if self._width:
-            self.show("")
-            self._stream.write("\r")
-            self._stream.flush()
-            self._width = 0
-
-    def show(self, text: str) -> None:
-        """Replace the line by this text."""
-        # The padding overwrites the rest of a longer previous line.
-        self._stream.write(f"\r{text.ljust(self._width)}")
-        self._stream.flush()
-        self._width = max(self._width, len(text))
 
 
 def progress_text(what: str, progress: Progress) -> str:

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.kraft.controller_rules.options import OptionError
-from kafkaproto.kraft.log_reading.progress import ProgressLine
+from kafkaproto.kraft.log_reading.progress import progress_text
 from kafkaproto.protocol.addresses import parse_addresses
+from kafkaproto.tools.status_line import StatusLine
 from mockcontroller.options.table import get_or_default
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.snapshot_generator import SnapshotLimits
@@ -26,12 +28,13 @@ def load_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, k
     ``keeps_scram_keys`` is as in `StorageOptions`.
     """
     source = options.get("from_controller") or options.get("from_") or options["data_dir"]
-    progress = ProgressLine(f"loading {source}")
+    line = StatusLine()
+    progress = line.follow(partial(progress_text, f"loading {source}"))
     try:
         storage_options = _build_storage_options(options, keeps_scram_keys=keeps_scram_keys)
         return open_store(node_options, storage_options, seed=options.get("seed"), report=progress)
     finally:
-        progress.end()
+        line.erase()
 
 
 def _build_storage_options(options: Mapping[str, Any], *, keeps_scram_keys: bool) -> StorageOptions:

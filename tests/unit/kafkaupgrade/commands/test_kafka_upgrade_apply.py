@@ -224,7 +224,8 @@ def test_a_repeated_ctrl_c_keeps_the_lock_until_the_children_of_command_have_end
     assert not list(operator.directory.glob("*.lock"))
 
 
-def test_a_terminal_shows_the_times_of_a_wait(operator):
+def test_a_terminal_shows_the_times_of_a_wait(operator, monkeypatch):
+    monkeypatch.setenv("TERM", "xterm")
     controller, terminal = os.openpty()
     with os.fdopen(controller, "rb", buffering=0) as screen, os.fdopen(terminal, "wb") as stderr:
         operator.start(stderr=stderr)

@@ -1,17 +1,17 @@
 """Tests ``kafka-upgrade clients``, and what a plan says about clients and their timestamps."""
 
-import os
 import re
 import time
 
 import pytest
 
 from kafkaproto.constants import AclResourceType
-from kafkaproto.kraft.log_reading import progress
+from kafkaproto.tools import status_line
 from kafkaupgrade import read_client_evidence
 from kafkaupgrade.commands.evidence_progress import read_evidence
 from kafkaupgrade.inspection import timestamps
 from mockcontroller import running_cluster
+from tests.terminals import ERASE_LINE
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     ALLOW_BY_DEFAULT,
     BLOCKED,
@@ -145,16 +145,16 @@ def test_a_plan_names_a_client_that_upgraded_brokers_reject(log, monkeypatch, ta
 @pytest.mark.parametrize("is_terminal", [True, False])
 def test_progress_is_shown_only_on_a_terminal_and_then_erased(log, monkeypatch, capfd, is_terminal):
     log.write_text(build_line(response="x" * 10**6) * 3)
-    monkeypatch.setattr(progress, "SHOWN_AFTER_S", 0)
-    monkeypatch.setattr(progress, "EVERY_S", 0)
+    monkeypatch.setattr(status_line, "SHOWN_AFTER_S", 0)
+    monkeypatch.setattr(status_line, "EVERY_S", 0)
     monkeypatch.setattr("sys.stderr.isatty", lambda: is_terminal)
-    monkeypatch.setattr("os.get_terminal_size", lambda _: os.terminal_size((60, 20)))
+    monkeypatch.setenv("TERM", "xterm")
 
     assert read_evidence([str(log)], "4.4") == read_client_evidence(log, "4.4")
 
     screen = capfd.readouterr().err
-    assert ("\rReading file 1 of 1, 2 of 3 MB: " in screen) == is_terminal
-    assert screen.endswith(" " * 59 + "\r") == is_terminal
+    assert ("Reading file 1 of 1, 2 of 3 MB: " in screen) == is_terminal
+    assert screen.endswith(ERASE_LINE) == is_terminal
 
 
 def write_ahead(cluster, hours_by_topic):
