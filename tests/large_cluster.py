@@ -19,8 +19,8 @@ from kafkaproto.constants import (
 from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.messages.register_broker_record import BrokerEndpoint, BrokerFeature
 from kafkaproto.records.entries import control_batch, metadata_batch
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
+from tests.log_writer import LogWriter
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 LEADER_ID = 3000

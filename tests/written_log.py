@@ -4,9 +4,9 @@ from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.kraft.metadata import bootstrap
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from tests.large_cluster import CLUSTER_ID
+from tests.log_writer import LogWriter
 
 CONTROLLER_ID = 1
 LEADER_EPOCH = 1

@@ -115,12 +115,6 @@ def decode_metadata_record(codec: Codec, data: bytes) -> Prefixed:
     return decoded
 
 
-def encode_coordinator_key(codec: Codec, message: Message) -> bytes:
-    """Encode the key of a coordinator record."""
-    key_type = _get_api_key(message, MessageKind.COORDINATOR_KEY)
-    return _INT16.pack(key_type) + codec.encode(message, _COORDINATOR_KEY_VERSION)
-
-
 def coordinator_key_type(data: bytes) -> int:
     """Return the type in the key of a coordinator record. Each coordinator numbers its types independently."""
     return _read_int16(data, start=0, field_name="type")

@@ -1,35 +1,30 @@
-"""Reads and writes snapshots, which hold the state of a log up to an offset (KIP-630).
+"""Finds and writes snapshots, which hold the state of a log up to an offset (KIP-630).
 
-A snapshot is a file of batches between a header record and a footer record. It is written and read like this::
+A snapshot is a file of batches between a header record and a footer record. It is written like this::
 
     with SnapshotWriter(directory, end_offset=1234, epoch=7, timestamp=now_ms) as snapshot:
         for message, version in state:
             snapshot.append(message, version)
-    with SnapshotReader(snapshot.path) as reader:
-        for entry in reader: ...
 
 Once complete, a snapshot is named ``<end offset, 20 digits>-<epoch, 10 digits>.checkpoint``. The end offset is
-exclusive. Writer and reader hold one batch in memory at a time.
+exclusive. The writer holds one batch in memory at a time.
 """
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from pathlib import Path
 from types import TracebackType
 from typing import BinaryIO, NamedTuple, Self
 
 from kafkaproto.messages import KRaftVersionRecord, SnapshotFooterRecord, SnapshotHeaderRecord, VotersRecord
 from kafkaproto.messages.base import Message
-from kafkaproto.protocol.prefixes import ControlRecordType, encode_metadata_record
+from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.records.batch_builder import encode_batch
-from kafkaproto.records.compression import DECOMPRESSED_LIMIT
-from kafkaproto.records.entries import Entry, control_batch, read_entries
-from kafkaproto.records.errors import BatchError, LogError
+from kafkaproto.records.entries import control_batch
 from kafkaproto.records.files import open_atomically
 from kafkaproto.records.record import Record
-from kafkaproto.records.segment import BatchFile
 from kafkaproto.sets import SchemaSet
 
 SNAPSHOT_SUFFIX = ".checkpoint"
@@ -160,52 +155,3 @@ class SnapshotWriter:
         assert self._file is not None
         self._file.write(batch)
         self._next_offset += record_count
-
-
-class SnapshotReader:
-    """A context manager that iterates over the entries of a snapshot, including its control records.
-
-    An incomplete snapshot is useless, so ``LogError`` is raised for an invalid batch, offsets that do not count up from
-    0, a missing header or footer, and any batch after the footer.
-    """
-
-    def __init__(self, path: Path, *, codec: SchemaSet | None = None, limit: int = DECOMPRESSED_LIMIT) -> None:
-        self.path = path
-        self.id = snapshot_id(path)
-        self._codec = codec or SchemaSet.bundled()
-        self._file = BatchFile(path, limit=limit)
-
-    def __enter__(self) -> Self:
-        return self
-
-    def __exit__(self, *_: object) -> None:
-        self._file.close()
-
-    def __iter__(self) -> Iterator[Entry]:
-        next_offset = 0
-        has_footer = False
-        for position, batch in self._file:
-            if has_footer:
-                raise LogError("a batch after the footer", self.path, position)
-            if batch.base_offset != next_offset:
-                raise LogError(f"offset {batch.base_offset}, where {next_offset} belongs", self.path, position)
-
-            try:
-                for entry in read_entries(batch, self._codec):
-                    if entry.offset != next_offset:
-                        raise LogError(f"offset {entry.offset}, where {next_offset} belongs", self.path, position)
-
-                    is_header = entry.control is ControlRecordType.SNAPSHOT_HEADER
-                    if next_offset == 0 and not is_header:
-                        raise LogError("a snapshot has its header at the start", self.path, position)
-                    if next_offset > 0 and is_header:
-                        raise LogError("a snapshot has its header at the start, and only there", self.path, position)
-
-                    has_footer = entry.control is ControlRecordType.SNAPSHOT_FOOTER
-                    next_offset += 1
-                    yield entry
-            except BatchError as error:
-                raise LogError(str(error), self.path, position) from error
-
-        if not has_footer:
-            raise LogError("the snapshot ends without its footer", self.path, self._file.position)

@@ -151,16 +151,6 @@ def write_quorum_state(path: Path, state: QuorumStateData, version: int) -> None
     write_atomically(path, json.dumps(document, separators=(",", ":")).encode())
 
 
-def read_partition_metadata(path: Path) -> uuid.UUID:
-    """Read ``partition.metadata`` and return the topic id. Raises ``OSError`` or ``FileError``."""
-    lines = _read_lines(path)
-    if not lines or lines[0] != "version: 0":
-        raise FileError("expected 'version: 0'", path, line=1)
-    if len(lines) != 2 or not lines[1].startswith("topic_id: "):
-        raise FileError("expected 'topic_id: ID' as the last line", path, line=2)
-    return _parse_uuid(lines[1].removeprefix("topic_id: "), "topic_id", path, line=2)
-
-
 def write_partition_metadata(path: Path, topic_id: uuid.UUID) -> None:
     """Write ``partition.metadata`` for a partition of the given topic."""
     write_atomically(path, f"version: 0\ntopic_id: {uuid_to_text(topic_id)}".encode())

@@ -36,9 +36,10 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
-from kafkaproto.records.log import LogWriter, read_log
+from kafkaproto.records.log import read_log
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from tests.large_cluster import CLUSTER_ID
+from tests.log_writer import LogWriter
 
 NODE_ID = 3000
 METADATA_VERSION_4_0 = 25

@@ -13,6 +13,7 @@ from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.schema.model import MessageKind
+from tests.coordinator_keys import encode_coordinator_key
 from tests.differential.java_comparison import Case
 from tests.differential.serializers import (
     build_conversion_case,
@@ -102,7 +103,7 @@ def _is_cluster_metadata_record(message: Message) -> bool:
 def _draw_coordinator_cases(rng: random.Random, value: Message, version: int) -> Iterator[Case]:
     """Yield the value with a random key: intact, with a damaged key, and with a damaged value."""
     key = random_message(rng, value.NAME.removesuffix("Value") + "Key", version=0)
-    key_data = prefixes.encode_coordinator_key(BUNDLED, key)
+    key_data = encode_coordinator_key(BUNDLED, key)
     value_data = prefixes.encode_versioned(BUNDLED, value, version)
     build_case = partial(build_coordinator_case, key=key, value=value, key_data=key_data, value_data=value_data)
     yield build_case("coordinator's record")

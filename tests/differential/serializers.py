@@ -24,6 +24,7 @@ from kafkaproto import KafkaProtoError, Message
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.schema.model import MessageKind, Primitive
+from tests.coordinator_keys import encode_coordinator_key
 from tests.differential.java_comparison import REJECTED, Case
 from tests.golden.corpora import walk_structs
 from tests.property.random_messages import BUNDLED
@@ -117,7 +118,7 @@ def build_coordinator_case(subject: str, *, key: Message, value: Message, key_da
     def compute_result() -> str:
         decoded_key = prefixes.decode_coordinator_key(BUNDLED, type(key), key_data)
         decoded_value = prefixes.decode_versioned(BUNDLED, type(value), value_data)
-        key_hex = _try_encode(lambda: prefixes.encode_coordinator_key(BUNDLED, decoded_key.message))
+        key_hex = _try_encode(lambda: encode_coordinator_key(BUNDLED, decoded_key.message))
         value_hex = _try_encode(
             lambda: prefixes.encode_versioned(BUNDLED, decoded_value.message, decoded_value.version)
         )

@@ -12,12 +12,12 @@ from importlib import import_module
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.records import iter_batches
 from kafkaproto.records.entries import read_entries
-from kafkaproto.records.snapshot import SnapshotReader
 from kafkaproto.sets import SchemaSet
 from tests.differential.command_lines import DIRECTORY_ID, LIVE_NODE_ID, STALE_IDS
 from tests.interop.real_kafka import RealCombined, add_stale_registration, wait_until
 from tests.interop.resident_tools import resident_tools
 from tests.releases import NEWEST
+from tests.snapshot_reader import SnapshotReader
 from tests.unit.tools import in_process
 
 _RANDOM_UUID = rf"(?<![\w.-])(?!{DIRECTORY_ID})[\w-]{{22}}"

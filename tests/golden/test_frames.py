@@ -11,6 +11,7 @@ import kafkaproto
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
+from tests.coordinator_keys import encode_coordinator_key
 from tests.golden.corpora import Row, canonicalize, check_rows, load_rows
 
 ROWS_BY_KIND = {
@@ -109,7 +110,7 @@ def check_metadata_record(row: Row) -> None:
 def check_coordinator_key(row: Row) -> None:
     data = bytes.fromhex(row["hex"])
     key = kafkaproto.from_json(row["name"], version=0, value=row["value"])
-    assert prefixes.encode_coordinator_key(BUNDLED, key) == data
+    assert encode_coordinator_key(BUNDLED, key) == data
     assert prefixes.coordinator_key_type(data) == row["api_key"]
     decoded = prefixes.decode_coordinator_key(BUNDLED, BUNDLED.message(row["name"]), data)
     assert decoded == prefixes.Prefixed(key, version=0)

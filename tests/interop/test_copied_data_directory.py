@@ -16,12 +16,13 @@ from kafkaproto.constants import METADATA_PARTITION
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from kafkaproto.records.snapshot import SnapshotReader, snapshots
+from kafkaproto.records.snapshot import snapshots
 from mockcontroller import MockController, running
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.storage.copied_secrets import replace_secrets
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST, NEWEST_RELEASE
+from tests.snapshot_reader import SnapshotReader
 from tests.unit.kraft.log_reading.samples import fingerprint_files
 
 from .data_directories import load_image, start, strip_patch_version

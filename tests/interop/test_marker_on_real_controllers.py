@@ -20,11 +20,13 @@ from kafkaproto.messages.register_controller_record import ControllerEndpoint, C
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_of
 from kafkaproto.records.entries import metadata_batch, read_entries
-from kafkaproto.records.log import LogWriter, read_log
-from kafkaproto.records.snapshot import SnapshotReader, snapshots
+from kafkaproto.records.log import read_log
+from kafkaproto.records.snapshot import snapshots
 from mockcontroller import MockOptions, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
+from tests.log_writer import LogWriter
 from tests.releases import NEWEST
+from tests.snapshot_reader import SnapshotReader
 from tests.unit.storage.client import Client
 
 from .feature_requests import RANGES_4_4, Ranges, register

@@ -7,9 +7,10 @@ import re
 import pytest
 
 from kafkaproto.contents.messages import coordinator_keys
-from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_versioned
+from kafkaproto.protocol.prefixes import encode_versioned
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.tools.inspect import dump_log
+from tests.coordinator_keys import encode_coordinator_key
 from tests.golden.corpora import walk_structs
 from tests.property.random_messages import BUNDLED, random_message
 from tests.releases import NEWEST

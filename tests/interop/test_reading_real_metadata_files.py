@@ -10,16 +10,17 @@ from pathlib import Path
 
 from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
 from kafkaproto.records.segment import segment_name
-from kafkaproto.records.snapshot import SnapshotReader, snapshots
+from kafkaproto.records.snapshot import snapshots
 from kafkaproto.records.state_files import (
     read_leader_epochs,
     read_meta_properties,
-    read_partition_metadata,
     read_quorum_state,
+    write_partition_metadata,
     write_quorum_state,
 )
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST
+from tests.snapshot_reader import SnapshotReader
 
 from .metadata_logs import copy_complete_log, run_our_dump
 from .real_kafka import CLUSTER_ID, RealController, add_stale_registration
@@ -51,9 +52,10 @@ def test_real_meta_properties_identify_the_node(real_controller: RealController)
     assert meta.node_id == real_controller.node_id
 
 
-def test_real_partition_metadata_has_the_metadata_topic_id(real_controller: RealController) -> None:
+def test_real_partition_metadata_equals_ours(real_controller: RealController, tmp_path: Path) -> None:
     directory = real_controller.data_folder / METADATA_PARTITION
-    assert read_partition_metadata(directory / "partition.metadata") == METADATA_TOPIC_ID
+    write_partition_metadata(tmp_path / "ours", METADATA_TOPIC_ID)
+    assert (directory / "partition.metadata").read_bytes() == (tmp_path / "ours").read_bytes()
 
 
 def test_real_quorum_state_names_the_leader_of_the_last_epoch(real_controller: RealController, tmp_path: Path) -> None:

@@ -29,7 +29,7 @@ from kafkaproto.messages import voters_record as voters
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
-from kafkaproto.records.log import LogWriter, read_log
+from kafkaproto.records.log import read_log
 from kafkaproto.records.segment import recover_segment, segment_name
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import (
@@ -37,6 +37,7 @@ from kafkaproto.records.state_files import (
     write_meta_properties,
     write_quorum_state,
 )
+from tests.log_writer import LogWriter
 from tests.releases import NEWEST
 
 from .feature_requests import MAX_LEVEL

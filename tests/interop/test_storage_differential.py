@@ -11,10 +11,10 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from kafkaproto.messages import VotersRecord
-from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.releases import NEWEST
+from tests.snapshot_reader import SnapshotReader
 
 from .storage_cases import Case, list_cases
 from .storage_inputs import (

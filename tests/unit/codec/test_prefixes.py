@@ -11,7 +11,6 @@ import pytest
 
 from kafkaproto import EncodeError, SchemaSet, UnsupportedVersionError
 from kafkaproto.messages import (
-    ClearElrRecord,
     ConsumerProtocolSubscription,
     FeatureLevelRecord,
     OffsetCommitKey,
@@ -22,6 +21,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.prefixes import ControlRecordKey, ControlRecordType, Prefixed
+from tests.coordinator_keys import encode_coordinator_key
 from tests.unit.codec.samples import catch_decode_error
 
 BUNDLED = SchemaSet.bundled()
@@ -169,7 +169,7 @@ def test_record_version_of_an_overlay_needs_that_overlay() -> None:
 
 def test_coordinator_key_is_prefixed_with_its_type() -> None:
     key = OffsetCommitKey(group="g", topic="t", partition=1)
-    assert prefixes.encode_coordinator_key(BUNDLED, key) == OFFSET_COMMIT_KEY
+    assert encode_coordinator_key(BUNDLED, key) == OFFSET_COMMIT_KEY
     assert prefixes.decode_coordinator_key(BUNDLED, OffsetCommitKey, OFFSET_COMMIT_KEY) == Prefixed(key, version=0)
 
 
@@ -251,8 +251,6 @@ def test_control_record_type_outside_int16_is_rejected() -> None:
 def test_encoding_rejects_another_message_kind() -> None:
     with pytest.raises(EncodeError, match="a message of type coordinator-key, expected a metadata"):
         prefixes.encode_metadata_record(BUNDLED, OffsetCommitKey(), version=0)
-    with pytest.raises(EncodeError, match="expected a coordinator-key"):
-        prefixes.encode_coordinator_key(BUNDLED, ClearElrRecord())
 
 
 def test_encoding_reports_the_path_of_an_invalid_field() -> None:

@@ -46,9 +46,10 @@ from kafkaproto.messages.produce_request import PartitionProduceData, TopicProdu
 from kafkaproto.messages.sync_group_request import SyncGroupRequestAssignment
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
-from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_metadata_record, encode_versioned
+from kafkaproto.protocol.prefixes import encode_metadata_record, encode_versioned
 from kafkaproto.records import Compression, Header, Record, encode_batch
 from kafkaproto.records.entries import control_batch, metadata_batch
+from tests.coordinator_keys import encode_coordinator_key
 from tests.unit.config.canary import CANARY, leaks
 from tests.unit.contents.rows import walk_rows
 from tests.unit.records.samples import RECORDS_AT

@@ -8,9 +8,9 @@ from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, SnapshotId, TopicSnapshot
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.records.snapshot import SnapshotReader
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
+from tests.snapshot_reader import SnapshotReader
 from tests.unit.controller.fetching import decode_batches, fetch
 from tests.unit.controller.harness import HOST, running_controller
 from tests.unit.kraft.log_reading.samples import PARTITION, write_cluster_directory

@@ -7,8 +7,8 @@ from pathlib import Path
 from kafkaproto.messages import FeatureLevelRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.records.entries import metadata_batch
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.segment import segment_name
+from tests.log_writer import LogWriter
 
 NOW = 1_796_022_145_586
 FEATURE = FeatureLevelRecord(name="metadata.version", feature_level=33)

@@ -5,7 +5,8 @@ from __future__ import annotations
 from pathlib import Path
 
 from kafkaproto.records import Record, encode_batch
-from kafkaproto.records.log import LogWriter, read_log
+from kafkaproto.records.log import read_log
+from tests.log_writer import LogWriter
 
 TWO_RECORDS = encode_batch([Record(b"one"), Record(b"two", offset=1)])
 

@@ -18,11 +18,12 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.group_metadata_value import MemberMetadata
 from kafkaproto.messages.register_broker_record import BrokerEndpoint
-from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_metadata_record, encode_versioned
+from kafkaproto.protocol.prefixes import encode_metadata_record, encode_versioned
 from kafkaproto.records import Compression, Record, encode_batch
 from kafkaproto.records.compression import compress
 from kafkaproto.records.entries import encode_control_record
 from kafkaproto.records.segment import segment_name
+from tests.coordinator_keys import encode_coordinator_key
 from tests.property.random_messages import BUNDLED
 from tests.unit.records.compression_samples import build_legacy_message
 from tests.unit.records.producer_samples import (

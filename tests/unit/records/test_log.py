@@ -8,16 +8,15 @@ from __future__ import annotations
 
 from pathlib import Path
 
-import pytest
-
-from kafkaproto.records import BatchError, decode_batch
-from kafkaproto.records.log import LogWriter, log_segments, read_log
+from kafkaproto.records import decode_batch
+from kafkaproto.records.log import log_segments, read_log
 from kafkaproto.records.segment import (
     BatchFile,
     segment_base_offset,
     segment_name,
 )
 from kafkaproto.records.state_files import EpochStart, read_leader_epochs
+from tests.log_writer import LogWriter
 from tests.unit.records.log_samples import TWO_RECORDS, read_base_offsets, write_log
 
 
@@ -26,17 +25,6 @@ def test_segment_is_named_by_its_base_offset() -> None:
     assert segment_base_offset(Path("a/00000000000000000042.log")) == 42
     for other in ("42.log", "00000000000000000042.index", "00000000000000000042.log.deleted"):
         assert segment_base_offset(Path(other)) is None
-
-
-def test_rejected_batches_leave_the_log_unchanged(tmp_path: Path) -> None:
-    with LogWriter(tmp_path) as log:
-        log.append(TWO_RECORDS, leader_epoch=5)
-        with pytest.raises(ValueError, match="epoch 4"):
-            log.append(TWO_RECORDS, leader_epoch=4)
-        with pytest.raises(BatchError):
-            log.append(TWO_RECORDS[:-1], leader_epoch=5)
-    assert read_base_offsets(tmp_path) == [0]
-    assert read_leader_epochs(tmp_path / "leader-epoch-checkpoint") == [EpochStart(epoch=5, offset=0)]
 
 
 def test_append_assigns_offsets_and_records_epochs(tmp_path: Path) -> None:

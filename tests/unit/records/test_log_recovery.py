@@ -13,13 +13,14 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.records import LogError, Record, encode_batch
-from kafkaproto.records.log import LogWriter, read_log
+from kafkaproto.records.log import read_log
 from kafkaproto.records.segment import (
     PAGE,
     Recovery,
     recover_segment,
     segment_name,
 )
+from tests.log_writer import LogWriter
 from tests.unit.records.log_samples import TWO_RECORDS, read_base_offsets, write_log
 from tests.unit.records.samples import CRC_AT, LEADER_EPOCH_AT, MAGIC_AT, RECORDS_AT
 

@@ -11,11 +11,12 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.records import BatchError, LogError, Record, encode_batch
-from kafkaproto.records.log import LogWriter, read_log
+from kafkaproto.records.log import read_log
 from kafkaproto.records.segment import (
     BatchFile,
     segment_name,
 )
+from tests.log_writer import LogWriter
 from tests.unit.records.log_samples import TWO_RECORDS
 from tests.unit.records.samples import LEADER_EPOCH_AT, LENGTH_AT, RECORDS_AT
 

@@ -21,17 +21,9 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from kafkaproto.records import LogError
-from kafkaproto.records.entries import control_batch, metadata_batch
 from kafkaproto.records.segment import BatchFile
-from kafkaproto.records.snapshot import (
-    BATCH_RECORDS,
-    SnapshotId,
-    SnapshotReader,
-    SnapshotWriter,
-    snapshot_id,
-    snapshots,
-)
+from kafkaproto.records.snapshot import BATCH_RECORDS, SnapshotId, SnapshotWriter, snapshot_id, snapshots
+from tests.snapshot_reader import SnapshotReader
 
 SNAPSHOT_NAME = "00000000000000000042-0000000007.checkpoint"
 
@@ -94,49 +86,3 @@ def test_nothing_is_left_after_an_error(tmp_path: Path) -> None:
     ):
         snapshot.append(SnapshotHeaderRecord(), version=0)
     assert list(tmp_path.iterdir()) == []
-
-
-def build_header(offset: int = 0) -> bytes:
-    return control_batch([SnapshotHeaderRecord()], base_offset=offset, leader_epoch=7, timestamp=9)
-
-
-def build_footer(offset: int) -> bytes:
-    return control_batch([SnapshotFooterRecord()], base_offset=offset, leader_epoch=7, timestamp=9)
-
-
-def build_no_op(offset: int) -> bytes:
-    record_version = 0
-    return metadata_batch([(NoOpRecord(), record_version)], base_offset=offset, leader_epoch=7, timestamp=9)
-
-
-@pytest.mark.parametrize(
-    ("valid_start", "rest", "reason"),
-    [
-        pytest.param(b"", b"", "without its footer", id="empty"),
-        pytest.param(build_header() + build_no_op(offset=1), b"", "without its footer", id="no footer"),
-        pytest.param(b"", build_no_op(offset=0) + build_footer(offset=1), "its header at the start", id="no header"),
-        pytest.param(
-            build_header(), build_header(offset=1) + build_footer(offset=2), "and only there", id="second header"
-        ),
-        pytest.param(
-            build_header(), build_no_op(offset=2) + build_footer(offset=3), "offset 2, where 1 belongs", id="offset gap"
-        ),
-        pytest.param(
-            build_header() + build_footer(offset=1),
-            build_no_op(offset=2),
-            "after the footer",
-            id="record after the footer",
-        ),
-        pytest.param(build_header(), build_no_op(offset=1)[:-1], "are left", id="truncated batch"),
-        pytest.param(build_header(), build_no_op(offset=1)[:-1] + b"x", "checksum", id="corrupt batch"),
-    ],
-)
-def test_invalid_snapshot_reports_position_and_reason(
-    tmp_path: Path, valid_start: bytes, rest: bytes, reason: str
-) -> None:
-    path = tmp_path / SNAPSHOT_NAME
-    path.write_bytes(valid_start + rest)
-    with pytest.raises(LogError, match=reason) as caught:
-        read_messages(path)
-    assert caught.value.position == len(valid_start)
-    assert str(caught.value).startswith(f"{path}: at byte {len(valid_start)}: ")

@@ -20,7 +20,6 @@ from kafkaproto.records.state_files import (
     MetaProperties,
     read_leader_epochs,
     read_meta_properties,
-    read_partition_metadata,
     read_quorum_state,
     write_leader_epochs,
     write_meta_properties,
@@ -82,11 +81,10 @@ def test_quorum_state_round_trips_in_version_0(tmp_path: Path) -> None:
     assert read_quorum_state(path) == (static, 0)
 
 
-def test_partition_metadata_round_trips(tmp_path: Path) -> None:
+def test_partition_metadata_has_its_version_and_the_topic_id(tmp_path: Path) -> None:
     path = tmp_path / "partition.metadata"
     write_partition_metadata(path, METADATA_TOPIC_ID)
     assert path.read_bytes() == b"version: 0\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ"
-    assert read_partition_metadata(path) == METADATA_TOPIC_ID
 
 
 def test_leader_epochs_round_trip(tmp_path: Path) -> None:
@@ -116,10 +114,6 @@ def test_leader_epochs_round_trip(tmp_path: Path) -> None:
         (read_quorum_state, REAL_STATE.replace(":1}", ":2}").encode(), 1, "data_version is 2"),
         (read_quorum_state, REAL_STATE.replace("3000", '"x"').encode(), 1, "leaderId"),
         (read_quorum_state, b"\xff", None, "invalid UTF-8"),
-        (read_partition_metadata, b"", 1, "'version: 0'"),
-        (read_partition_metadata, b"version: 1\ntopic_id: AAAAAAAAAAAAAAAAAAAAAQ", 1, "'version: 0'"),
-        (read_partition_metadata, b"version: 0\n", 2, "'topic_id: ID'"),
-        (read_partition_metadata, b"version: 0\ntopic_id: x", 2, "topic_id: 'x'"),
         (read_leader_epochs, b"", 1, "version 0"),
         (read_leader_epochs, b"0\n", 2, "number of entries"),
         (read_leader_epochs, b"0\n2\n1 0\n", 2, "number of entries"),

@@ -19,13 +19,13 @@ from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.metadata.snapshot import write_snapshot
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.segment import BatchFile, segment_name
 from kafkaproto.records.snapshot import SnapshotWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller import running
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
+from tests.log_writer import LogWriter
 from tests.unit.command.process import run_mock_controller
 from tests.unit.kraft.log_reading.samples import (
     CLUSTER_ID,

@@ -19,8 +19,9 @@ from kafkaproto.messages import (
 from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.entries import metadata_batch
-from kafkaproto.records.log import LogWriter, read_log
+from kafkaproto.records.log import read_log
 from mockcontroller import running
+from tests.log_writer import LogWriter
 from tests.unit.kraft.log_reading.samples import PARTITION, build_registration, write_cluster_directory
 from tests.unit.storage.client import Client
 from tests.unit.storage.mock_records import get_voters, list_record_names

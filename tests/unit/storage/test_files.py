@@ -19,12 +19,12 @@ from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.snapshot import write_snapshot
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties
 from kafkaproto.records.storage_format import format_directory, write_first_snapshot
 from mockcontroller import running
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.startup import open_store
+from tests.log_writer import LogWriter
 from tests.unit.kraft.log_reading.samples import (
     CLUSTER_ID,
     NOW_MS,

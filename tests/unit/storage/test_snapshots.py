@@ -23,8 +23,9 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import segment_base_offset
-from kafkaproto.records.snapshot import SnapshotReader, snapshot_id, snapshots
+from kafkaproto.records.snapshot import snapshot_id, snapshots
 from mockcontroller import MockController, running
+from tests.snapshot_reader import SnapshotReader
 from tests.unit.kraft.log_reading.samples import PARTITION, write_cluster_directory
 from tests.unit.storage.client import Client
 

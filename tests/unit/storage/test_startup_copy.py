@@ -14,9 +14,9 @@ import pytest
 
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.messages import BeginTransactionRecord
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, read_meta_properties
 from mockcontroller.state.raft import NO_LEADER
+from tests.log_writer import LogWriter
 from tests.releases import NEWEST_RELEASE
 from tests.unit.kraft.log_reading.samples import (
     CLUSTER_ID,

@@ -2,8 +2,9 @@
 
 from kafkaproto import SchemaSet
 from kafkaproto.messages import OffsetCommitKey, OffsetCommitValue
-from kafkaproto.protocol.prefixes import encode_coordinator_key, encode_versioned
+from kafkaproto.protocol.prefixes import encode_versioned
 from kafkaproto.records import Record, encode_batch
+from tests.coordinator_keys import encode_coordinator_key
 from tests.unit.tools.inspect.explain_runs import run
 from tests.unit.user_files.samples import save
 

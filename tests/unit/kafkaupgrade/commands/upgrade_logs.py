@@ -14,7 +14,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch
-from kafkaproto.records.log import LogWriter
+from tests.log_writer import LogWriter
 from tests.unit.kraft.controller_rules.contexts import RANGES_4_4, build_controller
 
 RECORD_VERSION = 0

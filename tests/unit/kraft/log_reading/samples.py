@@ -23,8 +23,8 @@ from kafkaproto.messages.voters_record import Endpoint, KRaftVersionFeature
 from kafkaproto.messages.voters_record import Voter as RecordVoter
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from kafkaproto.records.entries import control_batch, metadata_batch
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties, write_quorum_state
+from tests.log_writer import LogWriter
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 NOW_MS = 1_790_000_000_000

@@ -24,10 +24,10 @@ from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
 from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.messages import AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord
 from kafkaproto.messages.base import Message
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.snapshot import SnapshotWriter
 from mockcontroller import running
 from tests.archives import extract_archive
+from tests.log_writer import LogWriter
 from tests.unit.kraft.log_reading.samples import NOW_MS, PARTITION, build_directory_id, build_feature, write_batch
 
 LEVEL_3_9 = 21

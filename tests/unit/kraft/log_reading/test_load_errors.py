@@ -12,9 +12,9 @@ from kafkaproto.messages import (
     NoOpRecord,
 )
 from kafkaproto.records import Record, encode_batch
-from kafkaproto.records.log import LogWriter
 from kafkaproto.records.segment import segment_name
 from kafkaproto.records.snapshot import SnapshotWriter
+from tests.log_writer import LogWriter
 from tests.unit.kraft.log_reading.loading import NO_OP, load_directory
 from tests.unit.kraft.log_reading.samples import (
     END_OFFSET,

@@ -15,8 +15,9 @@ from kafkaproto.kraft.log_reading.loader import TRIES, load
 from kafkaproto.kraft.log_reading.replay import Progress
 from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records import Record, encode_batch
-from kafkaproto.records.log import LogWriter, log_segments
+from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import segment_name
+from tests.log_writer import LogWriter
 from tests.unit.kraft.log_reading.loading import NO_OP, load_directory
 from tests.unit.kraft.log_reading.samples import (
     END_OFFSET,

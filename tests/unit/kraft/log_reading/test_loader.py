@@ -23,8 +23,9 @@ from kafkaproto.messages import (
     TopicRecord,
 )
 from kafkaproto.records import Record, encode_batch
-from kafkaproto.records.log import LogWriter, log_segments
+from kafkaproto.records.log import log_segments
 from kafkaproto.records.segment import segment_name
+from tests.log_writer import LogWriter
 from tests.unit.kraft.log_reading.loading import load_directory
 from tests.unit.kraft.log_reading.samples import (
     END_OFFSET,

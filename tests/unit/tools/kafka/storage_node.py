@@ -6,8 +6,8 @@ import hashlib
 from pathlib import Path
 
 from kafkaproto.messages.base import Message
-from kafkaproto.records.snapshot import SnapshotReader
 from kafkaproto.tools.kafka.kafka_storage import main
+from tests.snapshot_reader import SnapshotReader
 from tests.unit.tools import in_process
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
