@@ -103,7 +103,7 @@ def check_clone_is_unaffected_by_later_changes(peer, clone):
     fresh = replay(peer, clone.end_offset)
     assert clone == fresh
     for name in TOPIC_NAMES:
-        assert clone.acls.list_for_resource(TOPIC, name) == fresh.acls.about(TOPIC, name)
+        assert clone.acls.list_for_resource(TOPIC, name) == fresh.acls.list_for_resource(TOPIC, name)
 
 
 @pytest.mark.parametrize("options", [{}, acl_requests.STANDARD_AUTHORIZER], ids=["no authorizer", "authorizer"])
