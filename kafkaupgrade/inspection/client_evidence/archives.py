@@ -14,6 +14,8 @@ from kafkaproto.tar_headers import TarHeader
 _PAX_SPECIAL_KEYS = frozenset({"GNU.dumpdir", "GNU.volume.offset"})
 """The pax format stores an incremental listing as a directory, and the rest of a split file as a regular file."""
 _ZIP_ENTRY_MAGIC = b"PK\x01\x02"
+_ZIP_END_MAGIC = b"PK\x05\x06"
+_ZIP_END_FIELD_BYTES = 18
 
 
 class UnreadPartError(Exception):
@@ -21,7 +23,7 @@ class UnreadPartError(Exception):
 
 
 class Member(NamedTuple):
-    """An entry of an archive, other than a directory."""
+    """An entry of an archive, other than a directory or the repetition of an earlier entry."""
 
     name: str
     content: IO[bytes] | None
@@ -31,10 +33,14 @@ class Member(NamedTuple):
 def iter_tar_members(stream: IO[bytes]) -> Iterator[Member]:
     """Yield the members, and then raise `UnreadPartError` if the archive is cut off, or the stream has more."""
     with tarfile.open(fileobj=stream, mode="r|", tarinfo=TarHeader) as archive:
+        earlier_names = set()
         for entry in archive:
             is_plain = _PAX_SPECIAL_KEYS.isdisjoint(entry.pax_headers)
-            if is_plain and entry.isdir():
+            # tar stores a file that it reaches twice as a hard link to the earlier member.
+            is_repetition = entry.islnk() and entry.linkname in earlier_names
+            if is_repetition or (is_plain and entry.isdir()):
                 continue
+            earlier_names.add(entry.name)
             yield Member(entry.name, archive.extractfile(entry) if is_plain and entry.isfile() else None)
         if not _is_tar_padding(archive.fileobj):
             raise UnreadPartError
@@ -53,8 +59,17 @@ def iter_zip_members(path: Path) -> Iterator[Member]:
 
     # zipfile lists only the last of several joined archives, and takes entries for a comment whose length is damaged.
     follows_other_data = min((entry.header_offset for entry in entries), default=0) > 0
-    if follows_other_data or any(_ZIP_ENTRY_MAGIC in entry.comment for entry in entries):
+    has_hidden_entry = any(_ZIP_ENTRY_MAGIC in entry.comment for entry in entries)
+    if follows_other_data or has_hidden_entry or _has_trailing_data(archive, path):
         raise UnreadPartError
+
+
+def _has_trailing_data(archive: zipfile.ZipFile, path: Path) -> bool:
+    """Return whether more than padding follows the end of a zip archive. ``zipfile`` skips up to 64 KiB there."""
+    with path.open("rb") as file:
+        file.seek(archive.start_dir)
+        _, _, end = file.read().rpartition(_ZIP_END_MAGIC)
+    return any(end[_ZIP_END_FIELD_BYTES + len(archive.comment) :])
 
 
 def _is_tar_padding(rest: Any) -> bool:

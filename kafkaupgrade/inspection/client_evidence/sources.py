@@ -49,7 +49,8 @@ _UNREAD_PART = (
     "it is damaged, truncated or joined to another file, so a part was not read; pass joined files separately"
 )
 _SPECIAL_MEMBER = (
-    "it is a link, a special file, or part of an incremental or split archive; unpack the archive, and pass its files"
+    "it is a link, a special file, or part of an incremental or split archive; "
+    "pack the logs again, with tar -h and without -g or -M, or with zip and without -y"
 )
 
 

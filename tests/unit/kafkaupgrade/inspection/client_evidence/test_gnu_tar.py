@@ -35,12 +35,12 @@ def test_an_archive_of_files_and_directories_is_checked(tar_format):
     assert evidence.is_complete
 
 
-def test_links_are_not_checked_unless_tar_packs_their_targets():
+def test_symbolic_links_are_not_checked_unless_tar_packs_their_targets():
     os.link("logs/a.log", "logs/hard")
     Path("logs/symbolic").symlink_to("b.log")
 
-    assert list_unchecked_names(pack_and_read("--sort=name logs")) == ["logs/hard", "logs/symbolic"]
-    assert pack_and_read("-h --hard-dereference logs").is_complete
+    assert list_unchecked_names(pack_and_read("--sort=name logs")) == ["logs/symbolic"]
+    assert pack_and_read("-h logs").is_complete
 
 
 @pytest.mark.parametrize("tar_format", ["gnu", "pax"])

@@ -141,6 +141,7 @@ def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
 
     assert read(tmp_path, archive + bytes(512)).is_complete
     assert not read(tmp_path, archive + archive).is_complete
+    assert not read(tmp_path, archive + LOG).is_complete
     assert not read(tmp_path, archive + LOG * 1_000).is_complete
 
 
@@ -160,7 +161,7 @@ def test_a_symbolic_link_is_not_checked(tmp_path, pack):
 
     assert list_ids(evidence) == ["app"]
     assert list_unchecked_names(evidence) == ["current"]
-    assert "unpack the archive" in evidence.files[1].gaps[0]
+    assert "with tar -h and without -g" in evidence.files[1].gaps[0]
 
 
 def test_a_directory_in_a_zip_archive_leaves_it_checked(tmp_path):
