@@ -11,12 +11,15 @@ _MINUTES_FROM_S = 100
 
 
 def progress_text(what: str, progress: Progress) -> str:
-    """Format a progress line, such as ``loading DIR: 41%, 1,234,567 records, 110,000 a second, 12 s left``."""
+    """Format a progress line, such as ``41%, 1,234,567 records, 110,000 a second, 12 s left: loading DIR``.
+
+    ``what`` comes last, since it may be long and the line may be cut off.
+    """
     fraction = min(1.0, progress.bytes / max(progress.total_bytes, 1))
     remaining_s = progress.seconds * (1 - fraction) / max(fraction, _MIN_FRACTION)
     return (
-        f"{what}: {fraction:.0%}, {progress.records:,} records, {progress.records_per_second:,.0f} a second, "
-        f"{time_text(remaining_s)} left"
+        f"{fraction:.0%}, {progress.records:,} records, {progress.records_per_second:,.0f} a second, "
+        f"{time_text(remaining_s)} left: {what}"
     )
 
 

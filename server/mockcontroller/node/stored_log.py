@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping
 from dataclasses import replace
 from functools import partial
@@ -30,10 +31,18 @@ def load_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, k
     source = options.get("from_controller") or options.get("from_") or options["data_dir"]
     line = StatusLine()
     progress = line.follow(partial(progress_text, f"loading {source}"))
+
+    def erase_line(_record: logging.LogRecord) -> bool:
+        line.erase()
+        return True
+
+    storage_logger = logging.getLogger("mockcontroller.storage")
+    storage_logger.addFilter(erase_line)
     try:
         storage_options = _build_storage_options(options, keeps_scram_keys=keeps_scram_keys)
         return open_store(node_options, storage_options, seed=options.get("seed"), report=progress)
     finally:
+        storage_logger.removeFilter(erase_line)
         line.erase()
 
 

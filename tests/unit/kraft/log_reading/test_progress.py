@@ -17,9 +17,9 @@ def build_progress(seconds: float, percent: int = 40) -> Progress:
 
 def test_line_shows_percentage_rate_and_remaining_time() -> None:
     text = progress_text("loading d", build_progress(seconds=10))
-    assert text == "loading d: 40%, 1,234,567 records, 123,457 a second, 15 s left"
+    assert text == "40%, 1,234,567 records, 123,457 a second, 15 s left: loading d"
     # A running node's files may have grown.
-    assert progress_text("d", build_progress(seconds=10, percent=200)).startswith("d: 100%, ")
+    assert progress_text("d", build_progress(seconds=10, percent=200)).startswith("100%, ")
 
 
 def test_long_times_are_shown_in_minutes() -> None:
