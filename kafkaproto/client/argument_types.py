@@ -120,6 +120,8 @@ def _describe_value_type(value: object) -> str:
         return f"the class {value.__name__}"
     if value is None:
         return "None"
+    if isinstance(value, float) and not value.is_integer():
+        return "a float that is not whole"
     return type(value).__name__
 
 

@@ -6,6 +6,7 @@ from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Final, Protocol
 
+from kafkaproto.client.argument_types import convert_fields
 from kafkaproto.client.credential_cache import CredentialCache
 from kafkaproto.client.errors import SaslError
 
@@ -50,6 +51,9 @@ class PasswordCredentials:
     username: str
     password: str = field(repr=False)
     mechanism: str = "SCRAM-SHA-512"
+
+    def __post_init__(self) -> None:
+        convert_fields(PasswordCredentials, self)
 
     async def run(self, ask: Ask) -> None:
         """Authenticate a connection, as `SaslCredentials.run` describes."""

@@ -17,6 +17,7 @@ from kafkaproto.client import (
     ConfigError,
     ConfigResourceType,
     NewTopic,
+    PasswordCredentials,
     Resource,
     blocking,
 )
@@ -65,8 +66,11 @@ def test_every_setting_is_checked(name):
 @pytest.mark.parametrize(
     ("settings", "text"),
     [
-        ({"request_timeout_ms": 0.5}, "request_timeout_ms: expected int, got float"),
-        ({"default_api_timeout_ms": float("inf")}, "default_api_timeout_ms: expected int, got float"),
+        ({"request_timeout_ms": 0.5}, "request_timeout_ms: expected int, got a float that is not whole"),
+        (
+            {"default_api_timeout_ms": float("inf")},
+            "default_api_timeout_ms: expected int, got a float that is not whole",
+        ),
         ({"retries": False}, "retries: expected int, got bool"),
         ({"retries": "3"}, "retries: expected int, got str"),
         ({"tls": True}, "tls: expected SSLContext or None, got bool"),
@@ -109,7 +113,7 @@ def test_constructor_requires_exactly_one_valid_bootstrap_argument() -> None:
         ("delete_topics", [iter(["a", 7])], "names[1]: expected str, got int"),
         ("create_topics", [{"a": 3}], "topics: expected NewTopic or str or an iterable of NewTopic or str, got dict"),
         ("create_topics", [[NewTopic("a", "3")]], "topics[0].num_partitions: expected int or None, got str"),
-        ("create_partitions", [{"a": 1.5}], "counts['a']: expected int, got float"),
+        ("create_partitions", [{"a": 1.5}], "counts['a']: expected int, got a float that is not whole"),
         ("create_partitions", [{1: 1}], "a key of counts: expected str, got int"),
         ("alter_configs", ["a", ["k=secret"]], "changes[0]: expected ConfigChange, got str"),
         (
@@ -193,3 +197,8 @@ async def test_error_of_a_callback_is_raised_unchanged():
     async with AdminClient(bootstrap_servers=UNREACHABLE_ADDRESS, on_retry=fail) as admin:
         with pytest.raises(AttributeError, match="of the callback"):
             await admin.describe_cluster()
+
+
+def test_missing_password_is_rejected_before_it_could_be_sent():
+    with pytest.raises(TypeError, match="password: expected str, got None"):
+        PasswordCredentials("alice", None, "PLAIN")
