@@ -219,5 +219,5 @@ def _report_missing_error(fault: Fault, context: RequestContext) -> None:
         logger.error("%s: %s", fault, reason)
         fault.fail(reason)
     else:
-        # At the mock's own listeners this is only a warning, so that tests written for earlier versions still pass.
+        # The mock's own listeners skip no request, so a failure here would stop a trial of a correct admin client.
         logger.warning("%s: %s", fault, reason)

@@ -129,7 +129,7 @@ class FaultInjector:
         """Whether the fault's action is possible on this request.
 
         At a proxy, an error fault skips requests whose response cannot carry the error. At the mock's own listeners it
-        always triggers, because programs written for earlier versions expect that.
+        always triggers, so that ``nth`` counts the requests as a trial of an admin client has numbered them.
         """
         if not context.client.proxied or fault["error"] is None:
             return True
