@@ -32,7 +32,7 @@ def may_name_nodes(schema: MessageSchema, version: int) -> bool:
 
 
 def named_nodes(response: Struct, within_node: bool = False) -> Iterator[NamedNode]:
-    """Yield the structs in the response ``response`` that have the address of a node.
+    """Yield the structs in a response that have the address of a node.
 
     An address counts only in or below a struct with a node id, because responses also hold the addresses of Kafka
     Streams applications. ``within_node`` is true if an enclosing struct has a node id.

@@ -45,7 +45,7 @@ def measure_plan(directory, *options):
 
 def main():
     """Print the fastest run of each kind for each cluster size."""
-    home = KafkaDistribution.fetch(NEWEST).folder
+    home = KafkaDistribution.fetch(NEWEST).directory
     for partition_count in PARTITION_COUNTS:
         with tempfile.TemporaryDirectory() as directory:
             outdated_cluster.write_directory(

@@ -11,6 +11,7 @@ from pathlib import Path
 import kafkaproto
 from kafkaproto import messages
 from kafkaproto.messages import broker_registration_request, create_acls_request, create_topics_request
+from mockcontroller import running
 
 # Not imported, because this module also runs in checkouts of early releases.
 TOPIC_RESOURCE = 2
@@ -82,12 +83,6 @@ def populate(mock):
 
 
 if __name__ == "__main__":
-    try:
-        from mockcontroller import running
-    except ImportError:
-        # Early releases do not export it from the package.
-        from mockcontroller.embedding import running
-
     with tempfile.TemporaryDirectory() as root, tarfile.open(sys.argv[1], "w:gz") as archive:
         for variant, options in VARIANTS.items():
             with running(data_dir=Path(root, variant), **SHARED_OPTIONS, **options) as mock:

@@ -21,4 +21,4 @@ def require_release(release: str) -> KafkaDistribution:
 
 def fetch_jars(release: str) -> Path:
     """Return the directory of a release's jars, which `require_release` fetches."""
-    return require_release(release).folder / "lib"
+    return require_release(release).directory / "lib"

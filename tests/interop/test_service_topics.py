@@ -12,6 +12,7 @@ from tests.interop.delivery_commands import (
     SERVICE_OPTIONS,
     build_command,
     find_warning,
+    list_risks,
     list_verdicts,
 )
 from tests.unit.command.every_fault_runs import run_every_fault
@@ -52,12 +53,12 @@ def test_topic_that_varies_is_named_and_not_judged():
     assert "do not agree" in find_warning(report, "topic traces is not judged")
 
 
-def test_fixed_group_that_starts_at_latest_gets_committed_offsets_and_a_warning():
+def test_fixed_group_that_starts_at_latest_gets_committed_offsets_and_a_risk():
     report = every_fault(FROM_LATEST, faults="crash=after@Produce#1", **SERVICE_OPTIONS)
 
     assert report.record_count == 20
     assert list_verdicts(report) == {"crash=after@Produce#1": "duplicated"}, report
-    assert "committed for group billing" in find_warning(report, "can skip records in production")
+    assert "committed for group billing" in list_risks(report)["latest"].message
 
 
 def test_random_group_that_starts_at_latest_gets_its_input_late():
@@ -65,7 +66,7 @@ def test_random_group_that_starts_at_latest_gets_its_input_late():
 
     assert report.record_count == 20
     assert list_verdicts(report) == {RETRIED_WRITE: "ok"}, report
-    assert "written after its first Fetch" in find_warning(report, "can skip records in production")
+    assert "written after its first Fetch" in list_risks(report)["latest"].message
 
 
 def test_declared_topic_keeps_its_partitions_in_each_run(tmp_path):

@@ -116,7 +116,7 @@ def _configure_log4j(cluster, release, request_log):
     """Return the JVM options that give a node Kafka's usual logging, which admin clients can change."""
     properties = cluster.directory / "log4j.properties"
     properties.write_text(_LOG4J_PROPERTIES.format(path=request_log))
-    libraries = KafkaDistribution.fetch(VERSIONS[release]).folder / "lib"
+    libraries = KafkaDistribution.fetch(VERSIONS[release]).directory / "lib"
     jars = [*libraries.glob("slf4j-api-*.jar"), *libraries.glob("*reload4j-*.jar")]
     return [f"-Xbootclasspath/a:{os.pathsep.join(map(str, jars))}", f"-Dlog4j.configuration={properties.as_uri()}"]
 

@@ -42,7 +42,7 @@ def check_fixes_in_classes(_cluster):
 def _read_classes(version, class_name):
     """Return the bytes of Kafka's classes with this name, whose package differs between releases."""
     contents = []
-    for jar in KafkaDistribution.fetch(version).folder.rglob("kafka*.jar"):
+    for jar in KafkaDistribution.fetch(version).directory.rglob("kafka*.jar"):
         with zipfile.ZipFile(jar) as archive:
             contents += [archive.read(name) for name in archive.namelist() if PurePosixPath(name).stem == class_name]
     assert contents, (version, class_name)
@@ -65,7 +65,7 @@ def check_old_bootstrap_checkpoint(cluster):
     node.stop()
 
     def plan_with(version):
-        home = KafkaDistribution.fetch(version).folder
+        home = KafkaDistribution.fetch(version).directory
         return request_plan(cluster, "4.0", "--from", str(node.data_folder), "--kafka-home", str(home))
 
     assert any("bootstrap.checkpoint" in blocker for blocker in plan_with("4.0.0")["blockers"])

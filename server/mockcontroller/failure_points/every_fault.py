@@ -220,12 +220,13 @@ def add_broker_listener(options: Mapping[str, Any], commands: Sequence[Command])
     return dict(options)
 
 
-def mock_options(said: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options for the cluster of each case, given the options ``said`` that the user has passed.
+def mock_options(user_options: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the options for the cluster of each case, given the options that the user has passed.
 
     The cluster has three nodes by default. Raises `OptionError` for an option that every-fault does not accept.
     """
-    options = {name: value for name, value in with_scenario(said).items() if value is not None and name != "scenario"}
+    merged = with_scenario(user_options)
+    options = {name: value for name, value in merged.items() if value is not None and name != "scenario"}
     for name in options:
         if name in OPTIONS and name not in USABLE:
             raise OptionError(f"{OPTIONS[name].flag}: not possible with every-fault, which sets that for each case")

@@ -229,10 +229,12 @@ class _FieldLocation(NamedTuple):
 class Comparison:
     """Compares states, ignoring the fields that a client sets differently in each run, such as its salts."""
 
-    def __init__(self, actual: State, other: State) -> None:
+    def __init__(self, first_run: State, second_run: State) -> None:
         """Learn the fields to ignore from the states after two runs without faults."""
         self._ignored_fields: set[_FieldLocation] = set()
-        for first, second in zip(_list_surplus(actual, other), _list_surplus(other, actual), strict=False):
+        for first, second in zip(
+            _list_surplus(first_run, second_run), _list_surplus(second_run, first_run), strict=False
+        ):
             if first.name != second.name:
                 # The sorted records no longer pair up, so the states differ in more than field values.
                 break
