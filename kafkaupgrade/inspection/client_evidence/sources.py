@@ -49,8 +49,8 @@ _UNREAD_PART = (
     "it is damaged, truncated or joined to another file, so a part was not read; pass joined files separately"
 )
 _SPECIAL_MEMBER = (
-    "it is a link, a special file, or part of an incremental or split archive; "
-    "pack the logs again, with tar -h and without -g or -M, or with zip and without -y"
+    "it is a link, a special file, a label, or part of an incremental or split archive; "
+    "pack the original logs again on the broker's host, with tar -h and without -g, -M or -V, or with zip without -y"
 )
 
 
