@@ -136,7 +136,7 @@ def test_restarts_are_bounded_and_a_hang_runs_once():
     assert (recovered.right, recovered.exit) == (True, 0)
     assert (failed.shown, failed.delivery.restarts) == ("failed 3/3", 2)
     assert hung.shown == "hung 1/1"
-    assert shlex.split(report.commands[hung.name])[2:6] == ["--faults", "hold@Produce#1", "--real-brokers", "1"]
+    assert shlex.split(report.commands[hung.name])[1:5] == ["--faults", "hold@Produce#1", "--real-brokers", "1"]
 
 
 def test_run_in_which_no_fault_triggers_exits_with_2():
