@@ -156,7 +156,8 @@ def test_collected_configs_match_a_real_broker(
     reported = dict(collect_static_configs(file))
 
     mock_broker_settings = BrokerSettings.of(config=file, bootstrap_controller=real_controller.bootstrap)
-    assert reported == dict(mock_broker_settings.static_configs)
+    # The mock broker advertises no address from a file.
+    assert dict(mock_broker_settings.static_configs) == reported | {"advertised.listeners": "PLAINTEXT://127.0.0.1:1"}
     assert _CANARY not in str(reported)
     # A real broker derives broker.id from node.id, while we report the default.
     assert reported.pop("broker.id") == "-1"
