@@ -143,7 +143,7 @@ def _decode_blocks(source: str, text_or_stream: IO[bytes] | str, form: str | Non
 
 
 def _decode_printable_text(data: bytes) -> str:
-    """Raises ``TextFileError`` if the data is binary."""
+    """Return the data as text. Raises ``TextFileError`` if the data is binary."""
     text = decode_text(data)
     if not is_printable(text):
         raise TextFileError("not text")
