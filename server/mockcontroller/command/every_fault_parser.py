@@ -20,7 +20,7 @@ from mockcontroller.options.table import GROUPS, OPTIONS, Option
 PROGRAM = "every-fault"
 
 _DEFAULT_TEXTS = {
-    "nodes": "3000, 3001 and 3002, with --release and --behaviour",
+    "nodes": "3000, 3001 and 3002, with --release",
     "broker_listen": "any free port if the command has {bootstrap_server}",
     "real_brokers": f"0, or {SERVICE_BROKER_COUNT} with --service",
     "proxy_brokers": "on",

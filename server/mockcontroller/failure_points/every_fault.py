@@ -231,6 +231,5 @@ def mock_options(user_options: Mapping[str, Any]) -> dict[str, Any]:
         if name in OPTIONS and name not in USABLE:
             raise OptionError(f"{OPTIONS[name].flag}: not possible with every-fault, which sets that for each case")
     release = options.pop("release", default_of("release"))
-    behaviour = options.pop("behaviour", default_of("behaviour"))
-    default_nodes = ",".join(f"{node_id}={release}/{behaviour}" for node_id in TYPICAL_IDS)
+    default_nodes = ",".join(f"{node_id}={release}" for node_id in TYPICAL_IDS)
     return {"nodes": default_nodes, **options}

@@ -32,6 +32,7 @@ def node_configs(
     voters: str | Iterable[int] | None = None,
     register: str | Iterable[str | StaleRegistration] = (),
     seed: int | None = None,
+    behaviour: str = default_of("behaviour"),
     **shared: Any,
 ) -> tuple[NodeConfig, ...]:
     """Return the configs of the nodes in the order in which they start.
@@ -40,8 +41,8 @@ def node_configs(
     metadata.version and voters. By default metadata.version is the latest that every node knows, and all nodes are
     voters. In a static quorum a node may have its own list of voters.
 
-    ``shared`` are options that every node has, unless its entry in ``nodes`` has another value. Raises ``OptionError``
-    with a one-line message.
+    Every node has ``behaviour`` and the ``shared`` options, unless its entry in ``nodes`` has another value. Raises
+    ``OptionError`` with a one-line message.
     """
     entries = _parse_entries(nodes)
     node_ids = [entry.node_id for entry in entries]
@@ -64,7 +65,7 @@ def node_configs(
         "voters": voters,
         "register": stale_registrations,
     }
-    configs = [entry.build_config(quorum_options, shared) for entry in entries]
+    configs = [entry.build_config(quorum_options, behaviour, shared) for entry in entries]
 
     leader = next((config for config in configs if config.node_id in config.voters), None)
     if leader is None:
@@ -92,7 +93,7 @@ class _NodeEntry:
 
     node_id: str
     release: str
-    behaviour: str
+    behaviour: str | None
     settings: Mapping[str, str]
 
     @classmethod
@@ -105,7 +106,7 @@ class _NodeEntry:
         if release not in RELEASES:
             raise OptionError(f"--nodes {text}: unknown release {release!r}; expected one of {', '.join(RELEASES)}")
 
-        behaviour = "patched"
+        behaviour = None
         if parts and "=" not in parts[0]:
             behaviour = parts.pop(0)
 
@@ -119,12 +120,15 @@ class _NodeEntry:
             settings[name] = value
         return cls(node_id.strip(), release, behaviour, settings)
 
-    def build_config(self, quorum_options: Mapping[str, Any], shared_options: Mapping[str, Any]) -> NodeConfig:
+    def build_config(
+        self, quorum_options: Mapping[str, Any], shared_behaviour: str, shared_options: Mapping[str, Any]
+    ) -> NodeConfig:
         """Build the node's config. Its own settings take precedence over the shared options."""
-        options = {**quorum_options, "node_id": self.node_id, "release": self.release, "behaviour": self.behaviour}
+        behaviour = shared_behaviour if self.behaviour is None else self.behaviour
+        options = {**quorum_options, "node_id": self.node_id, "release": self.release, "behaviour": behaviour}
         for name, value in shared_options.items():
-            # A vanilla node would reject the options that are meant for the patched nodes beside it.
-            if self.behaviour == "patched" or not OPTIONS[name].of_patched:
+            # A vanilla node in a patched cluster would reject the options that are meant for the nodes beside it.
+            if behaviour in ("patched", shared_behaviour) or not OPTIONS[name].of_patched:
                 options[name] = value
         for name, text in self.settings.items():
             option = _NODE_SETTINGS[name]

@@ -248,7 +248,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "nodes", "ID=RELEASE[/BEHAVIOUR],...",
             "simulate several nodes of one quorum; for example 3000=4.2/patched,3001=4.2/vanilla; replaces "
-            "--node-id, --release and --behaviour; the first voter leads; the first node uses --listen and the "
+            "--node-id and --release; the first voter leads; the first node uses --listen and the "
             "others the next free ports (any free ports if it is 0); per-node settings follow a node, with + in "
             "lists: /static-voters=3000+3001/guards=static+live/encoding=A/escalate=off; a rack may contain "
             "slashes, so the behaviour must precede it: /vanilla/broker-rack=eu/1",
@@ -412,8 +412,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "behaviour", "patched|vanilla",
             "fork or stock Kafka; patched: with the decommission patch, which works from metadata.version 15 on; "
-            "vanilla: as released",
-            scope=Scope.NODE, default="patched",
+            "vanilla: as released; applies to each node of --nodes or of a scenario that names no behaviour",
+            default="patched", choices=("patched", "vanilla"),
         ),
         Option(
             "encoding", "A+G|A",

@@ -50,6 +50,7 @@ class SharedOptions(TypedDict, total=False):
     unclean_leader_election_interval_ms: int
     num_partitions: int
     default_replication_factor: int
+    behaviour: str
     encoding: str
     guards: str | Iterable[str]
     escalate: bool
@@ -68,7 +69,6 @@ class NodeOptions(SharedOptions, total=False):
 
     node_id: int | str
     release: str
-    behaviour: str
 
 
 class MockOptions(ServerOptions, NodeOptions, total=False):

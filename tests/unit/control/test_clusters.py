@@ -40,6 +40,12 @@ def test_started_cluster_is_described_and_listed(port: ControlPortClient) -> Non
     assert cluster in port.request("GET", "/clusters").body
 
 
+async def test_the_nodes_of_a_vanilla_cluster_unregister_a_voter(port: ControlPortClient) -> None:
+    cluster = port.start_cluster(nodes=NODES, behaviour="vanilla", killed=[3002])
+    await unregister(cluster, controller_id=3002)
+    assert list_registered_ids(port, cluster) == {3000, 3001}
+
+
 async def test_reset_restores_the_initial_registrations(port: ControlPortClient) -> None:
     cluster = port.start_cluster(register=["9990=4.0"])
     path = f"/clusters/{cluster['id']}"

@@ -50,10 +50,6 @@ def convert_flags_to_keywords(message: str) -> str:
         ({"metadataversion": 15}, "unrecognized arguments: --metadataversion (did you mean --metadata-version?)"),
         ({"xyzzy": 1}, "unrecognized arguments: --xyzzy"),
         ({**TWO_NODES, "behavior": "vanilla"}, "unrecognized arguments: --behavior (did you mean --behaviour?)"),
-        (
-            {**TWO_NODES, "behaviour": "vanilla"},
-            "--behaviour: with --nodes, set it for each node, as in 3000=4.2/patched",
-        ),
         ({**TWO_NODES, "release": "4.4"}, "--release: with --nodes, set it for each node, as in 3000=4.2/patched"),
         ({**TWO_NODES, "node_id": 3000}, "--node-id: with --nodes, set it for each node, as in 3000=4.2/patched"),
         (
