@@ -26,7 +26,7 @@ from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.protocol.releases import release_facts
-from mockcontroller.decisions.broker_records import UNFENCED, data_batch, fencing_record
+from mockcontroller.decisions.broker_records import FENCED, UNFENCED, data_batch, fencing_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, RECOVERED, PartitionChange
 from mockcontroller.decisions.partitions.events import (
     BATCH_SIZE,
@@ -70,6 +70,14 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     caught_up_ids = frozenset(broker_id for broker_id in replicating_ids if brokers[broker_id].active)
     records = list(_expand_isrs(node, caught_up_ids))
     return [data_batch(node, *records)] if records else []
+
+
+def build_shutdown_batch(broker_id: int, node: NodeState) -> Sequence[PendingBatch]:
+    """Return the batch that ends the controlled shutdown of a mock node's broker. The broker stays registered."""
+    broker = node.pending.brokers.get(broker_id)
+    if broker is None or broker.fenced or not node.is_own(broker):
+        return []
+    return [data_batch(node, *handle_broker_fenced(node, broker_id), fencing_record(broker, FENCED))]
 
 
 def list_real_brokers(node: NodeState) -> list[int]:

@@ -179,7 +179,7 @@ async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/stop")
 async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Take a real broker through a controlled shutdown, and return once it has exited."""
+    """Shut the node or real broker down gracefully, and return once it has ended."""
     mock = _require_mock(clusters, number)
     await mock.stop(node_id)
     return cluster_shape(number, mock.cluster)
@@ -215,7 +215,7 @@ async def start_node(clusters: Clusters, number: int, node_id: int, body: StartB
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/pause")
 async def pause_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Suspend a real broker's process. Its connections stay open, and it is fenced once its session expires."""
+    """Suspend the node or real broker. Its connections stay open, but it responds to nothing."""
     mock = _require_mock(clusters, number)
     await mock.pause(node_id)
     return cluster_shape(number, mock.cluster)
@@ -223,7 +223,7 @@ async def pause_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/resume")
 async def resume_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
-    """Continue a paused broker, without waiting for its recovery."""
+    """Continue a paused node or real broker, without waiting for its recovery."""
     mock = _require_mock(clusters, number)
     await mock.resume(node_id)
     return cluster_shape(number, mock.cluster)

@@ -7,11 +7,13 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable, Sequence
+from contextlib import suppress
+from functools import partial
 
 import trio
 
 from kafkaproto.kraft.metadata.log import PendingBatch
-from mockcontroller.broker_role.registration import build_next_batch, list_real_brokers
+from mockcontroller.broker_role.registration import build_next_batch, build_shutdown_batch, list_real_brokers
 from mockcontroller.controller.event_queue import CommitWatcher, EventQueue
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError, Raft
@@ -22,7 +24,7 @@ RETRY_S = 0.1
 """The pause before a write is retried after a leader change."""
 
 LEAVING_S = 2.0
-"""How long a stopping node waits for its unregistration to commit."""
+"""How long a stopping node waits for the fencing or unregistration of its broker to commit."""
 
 
 class CombinedNodes:
@@ -40,7 +42,7 @@ class CombinedNodes:
         self._watcher = CommitWatcher(queue, is_needed=self._has_records_to_write, work=self._reconcile)
 
     async def settle(self) -> None:
-        """Return once the registrations are reconciled, or at once without a local leader."""
+        """Return once the registrations are reconciled, or at once if no local node can commit."""
         await self._watcher.run_now(self._reconcile)
 
     def _has_records_to_write(self) -> bool:
@@ -69,6 +71,15 @@ class CombinedNodes:
             group_offsets.clear()
 
 
+async def fence_stopped_broker(raft: Raft, broker_id: int) -> None:
+    """Fence the broker of a combined node that shuts down gracefully, so that its partitions move at once."""
+    leader = raft.committing_leader
+    if leader is not None:
+        # If this fails, the broker is fenced when its session expires.
+        with trio.move_on_after(LEAVING_S), suppress(NotLeaderError, trio.ClosedResourceError):
+            await leader.write(partial(build_shutdown_batch, broker_id))
+
+
 async def unregister_brokers(raft: Raft) -> None:
     """Unregister all local brokers before they stop, since a stale registration blocks upgrades."""
     raft.broker_state.endpoints.clear()
@@ -82,6 +93,8 @@ def unregister_brokers_now(node: NodeState) -> None:
     The records are only appended to the log, where the next start finds them.
     """
     node.raft.broker_state.endpoints.clear()
+    for uncommitted in node.raft.log.between(node.pending.end_offset, node.raft.log.end_offset):
+        node.pending.replay(uncommitted)
     while pending_batches := build_next_batch(node):
         for pending_batch in pending_batches:
             batch = node.raft.log.append(pending_batch, epoch=node.raft.epoch, timestamp=node.now_ms)
@@ -89,8 +102,8 @@ def unregister_brokers_now(node: NodeState) -> None:
 
 
 async def reconcile(raft: Raft) -> None:
-    """Write batches until the broker registrations are up to date, or no local node leads."""
-    while raft.leader is not None:
+    """Write batches until the broker registrations are up to date, or no local node can commit."""
+    while (leader := raft.committing_leader) is not None:
         written: Sequence[PendingBatch] = ()
 
         def decide(node: NodeState) -> Sequence[PendingBatch]:
@@ -99,7 +112,7 @@ async def reconcile(raft: Raft) -> None:
             return written
 
         try:
-            await raft.leader.write(decide)
+            await leader.write(decide)
         except (NotLeaderError, trio.ClosedResourceError):
             await trio.sleep(RETRY_S)
             continue

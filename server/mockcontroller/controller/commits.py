@@ -1,7 +1,8 @@
 """The commit pipeline: appends records, commits them and notifies waiters.
 
 A committer acknowledges offsets for the leader and the simulated voters. Without one, records are acknowledged when
-written; with a ``HeldCommitter``, when a test decides. They then commit, unless the majority needs remote voters.
+written; with a ``HeldCommitter``, when a test decides. They then commit, unless the majority needs remote voters, or
+voters that are down.
 
 Only acknowledged records are replicated, so a follower never gets records that a failed commit rolls back.
 """
@@ -111,7 +112,7 @@ class CommitPipeline:
             # The pending image may hold part of a batch, so it is rebuilt from the committed image.
             self.log.truncate(base_offset)
             self._state.pending = self._state.committed.clone()
-            self._replay_until(base_offset, self._state.pending)
+            self.replicate(base_offset)
             raise
         return base_offset
 
@@ -127,12 +128,12 @@ class CommitPipeline:
             self._commit_requested.set()
 
     def roll_back(self) -> None:
-        """Drop the uncommitted records and notify their waiters."""
+        """Drop the unacknowledged records, and notify all waiters. The next leader decides on the other records."""
         self._term += 1
         self._commit_scope.cancel()
-        self._state.raft.acknowledged_end = self._state.committed.end_offset
-        self.log.truncate(self._state.committed.end_offset)
-        self._state.pending = self._state.committed.clone()
+        acknowledged_end = self._state.raft.acknowledged_end
+        self.log.truncate(acknowledged_end)
+        self.replicate(acknowledged_end)
 
         waiters = self._waiters
         self._waiters = deque()
@@ -140,9 +141,15 @@ class CommitPipeline:
             waiter.on_lost()
 
     def follow(self, high_watermark: int) -> None:
-        """Replay the records that another leader has committed. On a follower both images are equal."""
+        """Replay the records that another leader has committed."""
         self._replay_until(high_watermark, self._state.committed, self._state.pending)
         self._queue.notify_commit()
+
+    def replicate(self, end_offset: int) -> None:
+        """Make the pending image end at this offset, which is not below the committed image's."""
+        if self._state.pending.end_offset > end_offset:
+            self._state.pending = self._state.committed.clone()
+        self._replay_until(end_offset, self._state.pending)
 
     def commit_acknowledged(self) -> None:
         """Commit the records that a majority of the voters has acknowledged, if this node leads."""
@@ -154,12 +161,17 @@ class CommitPipeline:
         """Record that the leader has the log up to ``end_offset``, and commit as far as the majority allows."""
         raft = self._state.raft
         raft.acknowledged_end = end_offset
-        if not raft.remote_voter_ids:
+        if raft.is_intact:
             self._advance_high_watermark(end_offset)
-        else:
-            self.commit_acknowledged()
-            # Wake the remote voters, whose fetches the majority needs.
-            raft.wake_fetchers()
+            return
+
+        self.commit_acknowledged()
+        # Wake the remote voters, whose fetches the majority may need.
+        raft.wake_fetchers()
+        if raft.high_watermark < raft.acknowledged_end and raft.leader is not None:
+            raft.replicate_tail()
+            # The records may have changed the voters.
+            raft.leader.review_majority()
 
     def _advance_high_watermark(self, high_watermark: int) -> None:
         previous_end_offset = self._state.committed.end_offset
@@ -174,14 +186,17 @@ class CommitPipeline:
             waiter.on_committed()
 
     def _replay_until(self, end_offset: int, *images: Image) -> None:
-        """Replay the batches between the committed image and ``end_offset``, and stop the controller if that fails.
+        """Replay the batches that the images lack up to ``end_offset``, and stop the controller if that fails.
+
+        The image with the lowest end offset comes first.
 
         The log has already accepted these batches, so a failure means that it and the images disagree for good.
         """
         try:
-            for batch in self.log.between(self._state.committed.end_offset, end_offset):
+            for batch in self.log.between(images[0].end_offset, end_offset):
                 for image in images:
-                    image.replay(batch)
+                    if image.end_offset == batch.base_offset:
+                        image.replay(batch)
         except Exception as error:
             # Raising is not enough: the caller may be a request, whose exceptions are contained.
             self._queue.abort(error)

@@ -6,13 +6,13 @@ image ends at the high watermark, and read handlers use it.
 The response to a write is sent once its records, and those its decision was based on, are committed. Other requests are
 handled meanwhile; each connection keeps its own requests in order.
 
-If a commit fails or leadership is lost, uncommitted records are dropped from the log and the pending image, and waiting
-requests get NOT_CONTROLLER (41). After a failed commit the controller leads again at once, in a new epoch.
+If a commit fails or leadership is lost, waiting requests get NOT_CONTROLLER (41). Their records are dropped, unless
+they lacked only a majority. After a failed commit the controller leads again at once, in a new epoch.
 
-Controllers form a quorum by sharing a ``Raft``. A follower's images are equal, and it rejects writes.
+Controllers form a quorum by sharing a ``Raft``. A follower rejects writes.
 
-Before ``register_self``, and until the first majority, the node has no log and no leader. Like a real node, it then
-rejects DescribeCluster with UNSUPPORTED_VERSION (35) and writes with NOT_CONTROLLER (41).
+A node that starts has no metadata until there is a leader. Like a real node, it then rejects DescribeCluster with
+UNSUPPORTED_VERSION (35) and writes with NOT_CONTROLLER (41).
 
 A real leader writes a NoOpRecord every 500 ms. The mock does not, since an idle mock's log would grow forever, so its
 offsets are lower than a real node's.
@@ -216,6 +216,10 @@ class Controller:
         ``trio.ClosedResourceError`` if ``run`` ends first. A caller with many requests must yield between them.
         """
         dispatcher = self._dispatcher or self._create_dispatcher()
+        first_contact = self._leadership.first_contact
+        if first_contact is not None and context.client.kind == "broker":
+            # A real broker serves no client until it has caught up with the metadata log.
+            return _PendingReply(partial(self._answer_after, first_contact, context))
         if not self._queue.idle:
             handle_request = partial(dispatcher.answer_to, context)
             return _PendingReply(partial(self._queue.submit, handle_request))
@@ -275,6 +279,11 @@ class Controller:
     def hand_over(self) -> None:
         """Resign, so that the next voter leads. Does nothing if this node does not lead."""
         self._leadership.hand_over()
+
+    async def _answer_after(self, event: trio.Event, context: RequestContext) -> Reply:
+        await event.wait()
+        response = self.answer(context)
+        return await response if isinstance(response, Awaitable) else response
 
     def _create_dispatcher(self) -> RequestDispatcher:
         # Imported at the first request, to keep handlers and error codes out of start-up.

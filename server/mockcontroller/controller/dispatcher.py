@@ -25,6 +25,7 @@ from mockcontroller.decisions.results import (
     ForwardedRequest,
     HandlerResult,
     ReadResult,
+    TimeLimit,
 )
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import FaultyResponse, Reply, RequestContext
@@ -85,7 +86,9 @@ class RequestDispatcher:
         If the caller passes a ``promise``, no new promise is created.
         """
         # The common case avoids the call, because this runs for every request.
-        state = self._state if context.stale_image is None else self._build_state(context)
+        state = self._state
+        if context.stale_image is not None or state.stale_image is not None:
+            state = self._build_state(context)
         try:
             api_key = context.request.header.request_api_key
             listener_kind = context.client.kind
@@ -107,7 +110,7 @@ class RequestDispatcher:
                 )
 
             needs_leader = isinstance(handler, WriteHandler)
-            if needs_leader and not state.is_active:
+            if needs_leader and not state.is_active and not state.is_resigning:
                 return self._build_not_controller_reply(context)
 
             result = handler.function(state, context)
@@ -119,11 +122,12 @@ class RequestDispatcher:
             return self._report_crash(context, error)
 
     def _build_state(self, context: RequestContext) -> NodeState:
-        """Return the node's state as this request sees it, with the request's stale image if it has one."""
-        if context.stale_image is None:
+        """Return the node's state as this request sees it, with the stale image of the request or of the node."""
+        stale_image = self._state.stale_image if context.stale_image is None else context.stale_image
+        if stale_image is None:
             return self._state
         state = copy(self._state)
-        state.committed = context.stale_image
+        state.committed = stale_image
         return state
 
     def _apply_result(
@@ -264,6 +268,8 @@ class RequestDispatcher:
         batches = result.batches
         reply = Reply(result.body, context.request.header.request_api_version)
         if batches:
+            if self._state.raft.has_resigned:
+                return self._build_not_controller_reply(context)
             self._pipeline.append(batches)
             messages = []
             for batch in batches:
@@ -277,11 +283,25 @@ class RequestDispatcher:
             on_committed = partial(promise.set_result, reply)
             on_lost = partial(self._respond_after_lost_leadership, result.lost, context, promise)
             self._pipeline.commit(on_committed, partial(promise.run_guarded, on_lost))
+            if result.time_limit is not None and not promise.settled:
+                self._limit_wait(result.time_limit, context, promise)
             return promise
 
         if batches:
             self._pipeline.commit()
         return reply
+
+    def _limit_wait(self, limit: TimeLimit, context: RequestContext, promise: Promise[Reply]) -> None:
+        """Resolve the promise after the time limit, if the log still waits for a majority. The records stay in it."""
+        raft = self._state.raft
+        end_offset = raft.log.end_offset
+
+        def expire() -> None:
+            # A commit that a test holds is that test's to decide.
+            if raft.acknowledged_end >= end_offset:
+                promise.set_result(Reply(limit.body, context.request.api_version))
+
+        self._queue.put_later(limit.seconds, expire)
 
     def _respond_after_lost_leadership(
         self, body: Message | None, context: RequestContext, promise: Promise[Reply]

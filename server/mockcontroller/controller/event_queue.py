@@ -42,6 +42,8 @@ class EventQueue:
         self._parking_lot = trio.lowlevel.ParkingLot()
         self._nursery: trio.Nursery | None = None
         self._stopped = False
+        self._resumed: trio.Event | None = None
+        """Exists while the queue is paused."""
         self._unresolved: set[Promise[Any]] = set()
         self._commit_callbacks: list[Callable[[], None]] = []
 
@@ -63,18 +65,34 @@ class EventQueue:
             self.idle = False
             self._stopped = True
             self._events.clear()
+            self.resume()
             for promise in self._unresolved:
                 promise.fail(trio.ClosedResourceError(ENDED))
 
     async def _run_events(self) -> None:
         while True:
-            if self._events:
+            if self._resumed is not None:
+                await self._resumed.wait()
+            elif self._events:
                 await trio.lowlevel.checkpoint()
-                event = self._events.popleft()
-                event()
+                if self._resumed is None:
+                    event = self._events.popleft()
+                    event()
             else:
                 self.idle = True
                 await self._parking_lot.park()
+
+    def pause(self) -> None:
+        """Run no event, and return no result from `wait`, until `resume`."""
+        self.idle = False
+        self._resumed = trio.Event()
+
+    def resume(self) -> None:
+        """End the pause, if there is one."""
+        if self._resumed is not None:
+            self._resumed.set()
+            self._resumed = None
+            self._parking_lot.unpark()
 
     def put(self, event: Callable[[], None]) -> None:
         """Append an event. Raises ``trio.ClosedResourceError`` after the queue has stopped."""
@@ -114,7 +132,10 @@ class EventQueue:
         """
         self._unresolved.add(promise)
         try:
-            return await promise.wait()
+            result = await promise.wait()
+            while self._resumed is not None:
+                await self._resumed.wait()
+            return result
         finally:
             self._unresolved.discard(promise)
 

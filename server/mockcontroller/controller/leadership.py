@@ -4,29 +4,36 @@ An election needs a majority of the voters. The elected node is *active* only on
 committed. A leader whose commit failed leads again at once, in a new epoch. A leader that never manages to commit waits
 before each election, with exponential backoff.
 
-A leader that was removed from the voters resigns a moment after the removal is committed. Tools that remove a
-controller and then unregister it still find it active (kafka-behaviour, §6).
+A leader that was removed from the voters resigns once the removal is committed, but its controller notices that only a
+moment later. So tools that remove a controller and then unregister it still find it active (kafka-behaviour, §6).
+
+The durations below apply at the default fetch timeout. A lower timeout shortens them in proportion.
 """
 
 from __future__ import annotations
 
 import logging
+import uuid
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
+import trio
+
 from kafkaproto import messages
 from kafkaproto.kraft.metadata import bootstrap
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages.base import Message
-from kafkaproto.protocol.releases import registered_features
+from kafkaproto.protocol.releases import is_since, registered_features
 from kafkaproto.uuids import random_uuid
 from mockcontroller.controller.commits import CommitPipeline
 from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.promise import Promise
 from mockcontroller.options.configs import InitialTopic
+from mockcontroller.options.table import OPTIONS
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS, NotLeaderError
 
@@ -46,11 +53,7 @@ ELECTION_S = 0.2
 """How long an election takes after a leader died. Real nodes took 0.1 to 0.9 s (kafka-behaviour, §8)."""
 
 RESIGNATION_DELAY_S = 0.5
-"""How long a leader stays active after the commit that removed it from the voters.
-
-Real leaders resign after some milliseconds, and the next request usually still finds them active. In the mock it always
-does.
-"""
+"""How long it takes from the commit that removed the leader from the voters until the next voter leads."""
 
 _PARTITIONS_PER_BATCH = 1000
 """The number of partitions at which a batch of ``--topic`` topics is closed, so that other events can run."""
@@ -61,7 +64,7 @@ logger = logging.getLogger("mockcontroller.controller")
 class Leadership:
     """Takes part in the quorum's elections on behalf of one node, and activates the node when it wins.
 
-    This class implements ``raft.Member``, which documents the methods that the quorum calls. Only ``write`` waits; all
+    This class implements ``Member``, which documents the methods that the quorum calls. Only ``write`` waits; all
     other methods return at once.
     """
 
@@ -78,16 +81,29 @@ class Leadership:
         self._pipeline = pipeline
         self._election_waiters: list[Promise[None]] = []
         self._failed_elections = 0
-        self._resigning = False
+        self.first_contact: trio.Event | None = None
+        """Exists from a restart until the node has heard from a leader, and is set then."""
         self._election: QuorumElection | None = None
         self._quorum_check: QuorumCheck | None = None
         queue.on_commit(self._resign_if_removed)
 
-    # -- The ``raft.Member`` protocol
+    # -- The ``Member`` protocol
 
     @property
     def node_id(self) -> int:
         return self._state.node_id
+
+    @property
+    def directory_id(self) -> uuid.UUID:
+        return self._state.raft.directory_id(self.node_id, self._state.random)
+
+    @property
+    def log_end_offset(self) -> int:
+        return self._state.pending.end_offset
+
+    @property
+    def now_ms(self) -> int:
+        return self._state.now_ms
 
     @property
     def voter_ids(self) -> Sequence[int]:
@@ -101,33 +117,78 @@ class Leadership:
     def api_versions(self) -> Mapping[int, tuple[int, int]]:
         return self._state.gates["controller"]
 
-    def reschedule_broker_fencing(self) -> None:
-        # Timers are re-evaluated by the commit callbacks.
+    def review_majority(self) -> None:
+        if not self._state.leads:
+            return
+        if self._quorum_check is not None or not self._state.raft.has_majority(self.voter_ids):
+            self._ensure_quorum_check().review()
+        self._queue.put(self._pipeline.commit_acknowledged)
+        # The commit callbacks evaluate the timers again, such as the session of a combined node's broker.
         self._queue.put(self._queue.notify_commit)
 
     def step_down(self) -> None:
+        raft = self._state.raft
+        epoch = raft.epoch
+
+        def forget_leadership() -> None:
+            if raft.leader_id == NO_LEADER and raft.epoch == epoch:
+                self.follow(NO_LEADER, epoch)
+
         self._deactivate()
         self._notify_election_waiters()
+        self._queue.put_later(self._state.config.fetch_timeout_s, forget_leadership)
+
+    def replicate(self, end_offset: int) -> None:
+        self._pipeline.replicate(end_offset)
+
+    def forget_high_watermark(self) -> None:
+        self._state.stale_image = Image()
+        self.first_contact = trio.Event()
+
+    def pause(self) -> None:
+        if self._state.stale_image is None:
+            self._state.stale_image = self._state.committed.clone()
+        self._queue.pause()
+
+    def resume(self) -> None:
+        self._queue.resume()
 
     def follow(self, leader_id: int, epoch: int) -> None:
-        self._state.leader_id = leader_id
-        self._state.epoch = epoch
+        node = self._state
+        node.leader_id = leader_id
+        node.trusts_leader = True
+        node.epoch = epoch
+        if node.stale_image is not None and self.node_id not in node.raft.pauses:
+            if node.leads or self.first_contact is not None:
+                self._catch_up()
+            else:
+                # The requests that arrived during a pause still see the metadata from before it.
+                self._queue.put(self._catch_up)
         if leader_id != self.node_id:
             # Callers waiting for this node to lead must check the leader themselves.
             self._notify_election_waiters()
 
     def schedule_election(self) -> None:
+        # Imported only here, because few mocks lose a leader.
+        from kafkaproto.kraft.controller_rules.release_changes import PRE_VOTES
+
         raft = self._state.raft
         former_leader_id = self._state.leader_id
         epoch = raft.epoch
+        leader_pause = raft.pauses.get(raft.leader_id)
 
         def is_still_leaderless() -> bool:
             return raft.leader_id == NO_LEADER and raft.epoch == epoch
 
         def on_fetch_timeout() -> None:
+            if is_since(self._state.config.release, PRE_VOTES) and not raft.has_majority(self.voter_ids):
+                self._state.trusts_leader = raft.has_responsive_leader
+                return
+            if leader_pause is not None and raft.pauses.get(raft.leader_id) is leader_pause:
+                raft.vacate()
             if is_still_leaderless():
                 self.follow(NO_LEADER, epoch)
-                self._queue.put_later(ELECTION_S, elect)
+                self._queue.put_later(self._shorten(ELECTION_S), elect)
 
         def elect() -> None:
             if is_still_leaderless():
@@ -148,13 +209,12 @@ class Leadership:
             if node.leads:
                 node.raft.vacate()
             self._ensure_election().begin()
-        elif not node.may_lead:
-            if node.raft.leader_id == NO_LEADER and node.raft.has_majority(node.voter_ids):
-                # One of the voters that were never started can lead.
-                self.schedule_election()
-            self._notify_election_waiters()
-        else:
+        elif node.may_lead:
             self._begin_epoch(node.raft.epoch + 1)
+        else:
+            if node.raft.leader_id == NO_LEADER:
+                self._support_another_candidate()
+            self._notify_election_waiters()
 
     def look_for_leader(self) -> None:
         self._ensure_election().let_candidates_win_first()
@@ -186,7 +246,7 @@ class Leadership:
 
     def hand_over(self) -> None:
         """Resign, so that the next voter leads. Does nothing if this node does not lead."""
-        if self._state.leads:
+        if self._state.raft.leader is self:
             self._state.raft.elect_next(self, self.node_id)
 
     def commit_failed(self) -> None:
@@ -198,7 +258,7 @@ class Leadership:
         was_active = self._state.is_active
         self._deactivate()
         if not self._state.may_lead:
-            # This node was removed from the voters, and was about to resign.
+            # This node has lost its majority.
             self.hand_over()
             return
         if was_active:
@@ -210,14 +270,42 @@ class Leadership:
         epoch = raft.epoch
 
         def retry_election() -> None:
-            if raft.epoch == epoch:
-                self.start_election()
+            if raft.epoch == epoch and raft.leader is self:
+                self._lead_again_or_resign()
 
         exponent = min(self._failed_elections, _MAX_BACKOFF_EXPONENT)
         backoff_s = min(ELECTION_BACKOFF_MAX_S, ELECTION_BACKOFF_S * 2.0**exponent)
         self._queue.put_later(backoff_s, retry_election)
 
     # -- Internals
+
+    def _catch_up(self) -> None:
+        """Let requests see the committed image, unless the leader is gone again."""
+        if self._state.raft.has_responsive_leader:
+            self._state.stale_image = None
+            if self.first_contact is not None:
+                self.first_contact.set()
+                self.first_contact = None
+
+    def _shorten(self, seconds: float) -> float:
+        """Return a duration in proportion to a fetch timeout that is below the default."""
+        name = "controller_quorum_fetch_timeout_ms"
+        ratio: float = self._state.config.values[name] / OPTIONS[name].default
+        return seconds * min(ratio, 1)
+
+    def _support_another_candidate(self) -> None:
+        """Let another voter lead a quorum that has no leader, since this node cannot."""
+        raft = self._state.raft
+        if raft.acknowledged_end > self.log_end_offset:
+            # The nodes with the longer log have been asking for votes.
+            raft.elect_next(self, self.node_id)
+        elif raft.has_majority(self.voter_ids):
+            self.schedule_election()
+
+    def _lead_again_or_resign(self) -> None:
+        if not self._state.may_lead:
+            self._state.raft.vacate()
+        self.start_election()
 
     def _begin_epoch(self, epoch: int) -> None:
         """Lead in ``epoch``, and write its first control batch. The node becomes active when that is committed."""
@@ -258,7 +346,7 @@ class Leadership:
         if self._quorum_check is None:
             from mockcontroller.controller.quorum_check import QuorumCheck
 
-            self._quorum_check = QuorumCheck(self._state, self._queue, resign=self.start_election)
+            self._quorum_check = QuorumCheck(self._state, self._queue, resign=self._lead_again_or_resign)
         return self._quorum_check
 
     def _write(self, decide: Callable[[NodeState], Sequence[PendingBatch]], promise: Promise[int]) -> None:
@@ -276,25 +364,30 @@ class Leadership:
         )
 
     def _resign_if_removed(self) -> None:
-        if self._resigning or not self._state.is_active or self._is_voter():
+        node = self._state
+        if not node.is_active or self._is_voter():
             return
-        self._resigning = True
-        epoch = self._state.epoch
-        logger.info("this node resigns: it is no longer a voter")
+        epoch = node.epoch
 
         def resign() -> None:
-            self._resigning = False
-            if self._state.epoch == epoch:
+            if node.epoch == epoch and node.leads:
+                logger.info("this node resigns: it is no longer a voter")
+                node.raft.resign()
+                self._queue.put_later(self._shorten(RESIGNATION_DELAY_S), hand_over)
+
+        def hand_over() -> None:
+            if node.epoch == epoch:
                 self.hand_over()
 
-        self._queue.put_later(RESIGNATION_DELAY_S, resign)
+        # The requests that wait for this commit get their responses first.
+        self._queue.put(resign)
 
     def _is_voter(self) -> bool:
         node = self._state
         if node.committed.quorum.kraft_version == 0:
             # A static quorum cannot remove a voter.
             return True
-        directory_id = node.raft.directory_id(node.node_id, node.random)
+        directory_id = self.directory_id
         return any(
             voter.voter_id == node.node_id and voter.directory_id == directory_id
             for voter in node.committed.quorum.recorded_voters

@@ -1,4 +1,4 @@
-"""CheckQuorum: a leader resigns when it loses the remote voters that its majority needs.
+"""CheckQuorum: a leader resigns when it has had no contact with a majority of the voters for some time.
 
 Such a leader can no longer commit. After it resigns, clients get NOT_CONTROLLER instead of waiting forever, and a
 better-connected voter can lead (kafka-behaviour, §8).
@@ -32,6 +32,7 @@ class QuorumCheck:
         self._resign = resign
         self._start_time = trio.current_time()
         self._contact_times: dict[int, float] = {}
+        self._lacks_majority = False
         self._timer = Timer(queue, self._get_seconds_left, self._resign_if_expired)
         queue.start_soon(self._timer.run)
 
@@ -39,7 +40,15 @@ class QuorumCheck:
         """Restart the check for a new leadership, so that each voter has the full timeout for its first request."""
         self._start_time = trio.current_time()
         self._contact_times.clear()
+        self._lacks_majority = False
         self._timer.reschedule()
+
+    def review(self) -> None:
+        """Start the timeout if a majority has just been lost, by the end of a node or by a change of the voters."""
+        lacks_majority = not self._state.raft.has_majority(self._state.voter_ids)
+        if lacks_majority and not self._lacks_majority:
+            self.begin()
+        self._lacks_majority = lacks_majority
 
     def record_contact(self, voter_id: int) -> None:
         """Record that the voter has just been in contact."""
@@ -57,7 +66,7 @@ class QuorumCheck:
 
     def _get_last_contact_time(self, voter_id: int) -> float:
         raft = self._state.raft
-        if voter_id not in raft.remote_voter_ids | raft.dead:
+        if voter_id not in raft.remote_voter_ids and raft.acknowledges(voter_id):
             # Live local and simulated voters are always in contact.
             return float("inf")
         return self._contact_times.get(voter_id, self._start_time)

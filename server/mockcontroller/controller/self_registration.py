@@ -45,7 +45,7 @@ class SelfRegistration:
     async def register(self, endpoints: tuple[Endpoint, ...]) -> None:
         """Commit a registration with these endpoints. Below metadata.version 15 there is no registration.
 
-        If no local node leads, this returns at once, and the node registers as soon as a local node does.
+        If no local node can commit, this returns at once, and the node registers as soon as one can.
         """
         self._endpoints = endpoints
         self._state.raft.addresses[self._state.node_id] = (endpoints[0].host, endpoints[0].port)
@@ -77,9 +77,9 @@ class SelfRegistration:
             is_bootstrapped = node.committed.features.metadata_version is not None
             if is_bootstrapped and not self._is_registration_supported:
                 return
-            leader = node.raft.leader
+            leader = node.raft.committing_leader
             if leader is None:
-                # The next leader's first commit triggers another check.
+                # A new leader or the return of a node triggers another check.
                 return
 
             # The leader may resign or stop before the commit. The write is then retried with the next leader.

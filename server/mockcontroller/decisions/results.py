@@ -22,6 +22,13 @@ class ReadResult(NamedTuple):
     """A request to send to the active controller in the background."""
 
 
+class TimeLimit(NamedTuple):
+    """How long a request waits for a majority, and the response that it gets then."""
+
+    seconds: float
+    body: Message
+
+
 # Not frozen, because one is created for every write and a frozen dataclass is slower to create.
 @dataclass(slots=True)
 class ControllerResult:
@@ -34,6 +41,8 @@ class ControllerResult:
     """Whether ``body`` is sent only once the whole log is committed, rather than at once."""
     lost: Message | None = None
     """The response to send instead if leadership is lost before the commit. The default is NOT_CONTROLLER (41)."""
+    time_limit: TimeLimit | None = None
+    """Without a limit, the request waits for as long as the node leads."""
 
     @classmethod
     def writes(cls, body: Message, *batches: PendingBatch) -> Self:

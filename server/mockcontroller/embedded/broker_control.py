@@ -1,4 +1,4 @@
-"""The methods with which any handle moves the leaders of real brokers, and pauses and rolls those brokers."""
+"""The methods with which any handle moves the leaders of real brokers, and rolls those brokers."""
 
 from __future__ import annotations
 
@@ -62,18 +62,6 @@ class _AsyncBrokerControl(_BrokerControl, _AsyncNodeControl):
         """
         await self._cluster.roll()
 
-    async def pause(self, node_id: int) -> None:
-        """Suspend a real broker's process with SIGSTOP, as a long garbage collection would. Not on Windows.
-
-        Its connections stay open, but it responds to nothing. After ``broker_session_timeout_ms`` it is fenced, and
-        its leaders and coordinators move. This returns at once.
-        """
-        self._cluster.get_real_broker(node_id).pause()
-
-    async def resume(self, node_id: int) -> None:
-        """Continue a paused broker, and return at once. `wait_until_in_sync` waits for its recovery."""
-        self._cluster.get_real_broker(node_id).resume()
-
 
 class _SyncBrokerControl(_BrokerControl, _SyncNodeControl):
     """The blocking forms of `_AsyncBrokerControl`."""
@@ -101,11 +89,3 @@ class _SyncBrokerControl(_BrokerControl, _SyncNodeControl):
     def roll(self) -> None:
         """Restart the real brokers, one at a time. See `AsyncMockCluster.roll`."""
         self._run_task(self._cluster.roll)
-
-    def pause(self, node_id: int) -> None:
-        """Suspend a real broker's process. See `AsyncMockCluster.pause`."""
-        self._portal(lambda: self._cluster.get_real_broker(node_id).pause())
-
-    def resume(self, node_id: int) -> None:
-        """Continue a paused broker. See `AsyncMockCluster.resume`."""
-        self._portal(lambda: self._cluster.get_real_broker(node_id).resume())

@@ -117,11 +117,12 @@ class RecordShape(TypedDict):
 
 
 class NodeShape(TypedDict):
-    """A node, which may have been killed."""
+    """A node. ``runs`` is false after it was killed or stopped, and true while it is paused."""
 
     id: int
     address: str
     runs: bool
+    paused: bool
 
 
 class RealBrokerShape(TypedDict):
@@ -206,7 +207,7 @@ def summarize_activity(cluster: Cluster, history: ReceivedRequests, limit: int) 
     first_index = max(len(history) - limit, 0)
     newest_requests = enumerate(history[first_index:], start=history.evicted + first_index)
     incarnations = [node.controller.state.incarnation_id for node in cluster.nodes.values()]
-    processes = hash((*incarnations, *(runner.status for runner in cluster.real_brokers.values())))
+    processes = hash((*incarnations, *raft.pauses, *(runner.status for runner in cluster.real_brokers.values())))
     return {
         "revision": f"{raft.high_watermark}/{raft.epoch}/{cluster.active_id}/{processes}",
         "evicted_requests": history.evicted,
@@ -295,7 +296,12 @@ def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]
         "active_id": cluster.active_id,
         "epoch": cluster.raft.epoch,
         "nodes": [
-            {"id": node_id, "address": str(address), "runs": node_id in running}
+            {
+                "id": node_id,
+                "address": str(address),
+                "runs": node_id in running,
+                "paused": node_id in cluster.raft.pauses,
+            }
             for node_id, address in cluster.addresses().items()
         ],
         "real_brokers": [

@@ -1,4 +1,4 @@
-"""The methods with which any handle kills, stops and starts the nodes and real brokers of its cluster."""
+"""The methods with which any handle kills, stops, pauses and starts the nodes and real brokers of its cluster."""
 
 from __future__ import annotations
 
@@ -22,21 +22,38 @@ class _AsyncNodeControl(_AsyncHandle):
         A voter neither leads nor acknowledges until `start`. A broker is fenced after ``broker_session_timeout_ms``.
 
         Returns the id of the quorum's leader, or -1 if this node was the leader. The others still report it as the
-        leader for ``controller_quorum_fetch_timeout_ms``, then elect another one.
+        leader for ``controller_quorum_fetch_timeout_ms``, then elect another one. A leader that loses its majority
+        resigns after 1.5 times that timeout, and its writes wait until then.
 
         A real broker's process has ended when this returns, even if it was starting, stopping or paused.
         """
         return await self._cluster.kill(node_id)
 
     async def stop(self, node_id: int) -> None:
-        """Take a real broker through a controlled shutdown, which moves its leaders first. Returns once it has exited.
+        """Shut a node or a real broker down gracefully, as SIGTERM would. It stays registered.
 
-        If that takes a minute longer than a session, this kills the broker and raises TimeoutError.
+        The quorum's leader hands over to the next voter at once, and a broker's partitions get other leaders. This
+        returns once the node has responded to its pending requests and has ended. A paused node is resumed first.
 
-        A paused broker is resumed first. Raises ValueError if the broker is not running, or crashes meanwhile. Windows
-        has no controlled shutdown.
+        A real broker that takes a minute longer than a session is killed, which raises TimeoutError. Raises ValueError
+        if it crashes meanwhile, and on Windows, which has no controlled shutdown.
         """
         await self._cluster.shut_down(node_id)
+
+    async def pause(self, node_id: int) -> None:
+        """Suspend a node or a real broker, as a long garbage collection would, and return at once.
+
+        The node accepts connections, but responds to nothing. The other nodes react as after `kill`. A real broker
+        gets SIGSTOP, which Windows lacks.
+        """
+        self._cluster.pause(node_id)
+
+    async def resume(self, node_id: int) -> None:
+        """Continue a paused node or real broker, and return at once. It handles the requests that have waited.
+
+        `wait_until_in_sync` waits for a real broker's recovery.
+        """
+        self._cluster.resume(node_id)
 
     async def start(
         self,
@@ -51,8 +68,9 @@ class _AsyncNodeControl(_AsyncHandle):
     ) -> None:
         """Start a node or a real broker that is down, at its address. Raises OSError if that is taken.
 
-        A node registers again, and leads if it restores the majority. A real broker keeps its data. This returns once
-        it is unfenced, or raises ``RealBrokerError`` and leaves it down.
+        A node registers again, and has no metadata until there is a leader. If it restores the majority, it leads,
+        unless another voter has uncommitted records that it lacks. A real broker keeps its data. This returns once it
+        is unfenced, or raises ``RealBrokerError`` and leaves it down.
 
         As in Kafka, a broker's old session must expire first; from 4.0 on, also after `stop`. Its replicas may still be
         catching up when this returns, until `wait_until_in_sync` does. Raises ValueError if the broker is not down.
@@ -90,8 +108,16 @@ class _SyncNodeControl(_SyncHandle):
         return self._run_task(lambda: self._cluster.kill(node_id))
 
     def stop(self, node_id: int) -> None:
-        """Take a real broker through a controlled shutdown. See `AsyncMockCluster.stop`."""
+        """Shut a node or a real broker down gracefully. See `AsyncMockCluster.stop`."""
         self._run_task(lambda: self._cluster.shut_down(node_id))
+
+    def pause(self, node_id: int) -> None:
+        """Suspend a node or a real broker. See `AsyncMockCluster.pause`."""
+        self._portal(lambda: self._cluster.pause(node_id))
+
+    def resume(self, node_id: int) -> None:
+        """Continue a paused node or real broker. See `AsyncMockCluster.resume`."""
+        self._portal(lambda: self._cluster.resume(node_id))
 
     def start(
         self,

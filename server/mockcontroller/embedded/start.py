@@ -80,6 +80,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``killed`` ID,...: nodes of --nodes that crash once all have registered
     * ``static_voters`` ID,...: this node's controller.quorum.voters
     * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
+    * ``observer_session_timeout_ms`` N: how long DescribeQuorum lists an observer after its last fetch
     * ``data_dir`` DIR: keep the log in this directory, in Kafka's format
     * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``from_controller`` HOST:PORT,...: start with a copy of a running cluster's metadata
@@ -179,6 +180,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``killed`` ID,...: nodes of --nodes that crash once all have registered
     * ``static_voters`` ID,...: this node's controller.quorum.voters
     * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
+    * ``observer_session_timeout_ms`` N: how long DescribeQuorum lists an observer after its last fetch
     * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``broker_session_timeout_ms`` N: time without a heartbeat after which a broker is fenced
     * ``auto_leader_rebalance_enable``: move leadership back to the preferred replica once it is in sync

@@ -15,7 +15,8 @@ The leader then sends ApiVersions to the new voter, which can lead to further er
 
 9. REQUEST_TIMED_OUT (7) if the new voter does not respond in time.
 10. INVALID_REQUEST (42) if the new voter does not support the finalized kraft.version.
-11. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set is alive.
+11. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the request's timeout.
+    The change stays in the log.
 
 A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
 sets AckWhenCommitted to false.
@@ -34,7 +35,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.results import ControllerResult, DeferredResult
+from mockcontroller.decisions.results import ControllerResult, DeferredResult, TimeLimit
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
@@ -99,16 +100,15 @@ def _add_voter(
     endpoints = changes.endpoints(request.listeners)
     voter = Voter(request.voter_id, request.voter_directory_id, endpoints, kraft_versions=(lowest, highest))
     voters = [*node.live_voters(), voter]
-    rejection = changes.report_no_majority(node, voters)
-    if rejection is not None:
-        return _reject(*rejection)
-
     node.raft.record_new_voter(voter)
     return ControllerResult(
         AddRaftVoterResponse(error_message=None),
         batches=(changes.voters_batch(voters),),
         waits=request.ack_when_committed,
         lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
+        time_limit=TimeLimit(
+            max(0, request.timeout_ms) / 1000, _build_error_response(*changes.report_no_majority(voters))
+        ),
     )
 
 

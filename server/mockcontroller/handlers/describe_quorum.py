@@ -6,9 +6,10 @@ Errors, in this order:
 2. UNKNOWN_TOPIC_OR_PARTITION (3) for each partition, unless only partition 0 of __cluster_metadata is asked for.
 3. NOT_LEADER_OR_FOLLOWER (6) for the partition, if the node is not the leader.
 
-The response has the voters at the log end, the high watermark and the leader's log end offset. Local followers are at
-the high watermark, unless they lag. Remote nodes are listed with their last fetch, for five minutes. Non-voters are
-observers. So is a voter's node after its metadata directory was replaced, since it has a new directory id.
+The response has the voters at the log end, the high watermark and the leader's log end offset. Local followers are
+caught up, unless they lag. Other nodes are listed with their last fetch from this leader. Non-voters are observers
+until their session expires. So is a voter's node after its metadata directory was replaced, since it has a new
+directory id.
 
 A simulated voter acknowledges every record, so it is reported like a local follower, unless it is a static voter
 without a registration. Other voters that neither run nor fetch have -1 for offset and times.
@@ -86,10 +87,15 @@ def _is_metadata_partition(topics: list[RequestedTopic]) -> bool:
 def _list_observers(node: NodeState) -> list[ReplicaKey]:
     """Return the key of each local or fetching node that is not a voter, in sorted order."""
     raft = node.raft
-    local_keys = {ReplicaKey(member_id, raft.directory_id(member_id, node.random)) for member_id in raft.members}
+    local_keys = {
+        ReplicaKey(member_id, raft.directory_id(member_id, node.random))
+        for member_id in raft.members
+        if member_id not in raft.dead
+    }
+    session_ms = node.config.values["observer_session_timeout_ms"]
     fetching_keys = {
         ReplicaKey(follower.replica_id, follower.directory_id)
-        for follower in raft.replication.followers.alive(node.now_ms)
+        for follower in raft.replication.followers.alive(node.now_ms, session_ms)
     }
     replica_keys = local_keys | fetching_keys
 
@@ -104,15 +110,15 @@ def _list_observers(node: NodeState) -> list[ReplicaKey]:
 def _describe_replica(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> ReplicaState:
     state = ReplicaState(replica_id=replica_id, replica_directory_id=directory_id)
     follower = node.raft.replication.followers.find(replica_id, directory_id)
-    is_local = replica_id in node.raft.members and not node.raft.is_lost(directory_id)
+    is_running = replica_id in node.raft.members and replica_id not in node.raft.dead
+    is_local = is_running and not node.raft.is_lost(directory_id)
     if is_local and replica_id in node.raft.lagging:
         lag = node.raft.lagging[replica_id]
         state.log_end_offset = lag.end_offset
         state.last_fetch_timestamp = node.now_ms
         state.last_caught_up_timestamp = lag.caught_up_ms
     elif is_local or (follower is None and _simulates_fetches(node, replica_id)):
-        image = node.pending if replica_id == node.node_id else node.committed
-        state.log_end_offset = image.end_offset
+        state.log_end_offset = node.pending.end_offset if replica_id == node.node_id else node.raft.acknowledged_end
         state.last_fetch_timestamp = state.last_caught_up_timestamp = node.now_ms
     elif follower is not None:
         state.log_end_offset = follower.end_offset
@@ -120,9 +126,6 @@ def _describe_replica(node: NodeState, replica_id: int, directory_id: uuid.UUID)
         state.last_caught_up_timestamp = follower.caught_up_ms
     else:
         state.log_end_offset = _UNKNOWN
-        if node.pending.quorum.kraft_version == 0:
-            # Clients infer from the last fetch time whether kraft.version can be raised.
-            state.last_fetch_timestamp = node.raft.last_fetch_ms.get(replica_id, _UNKNOWN)
     return state
 
 

@@ -10,10 +10,11 @@ Errors, in this order:
 6. UNSUPPORTED_VERSION (35) at kraft.version 0.
 7. REQUEST_TIMED_OUT (7) while another voter change is uncommitted.
 8. VOTER_NOT_FOUND (127) if no voter has this id and directory id, or if it is the only voter.
-9. REQUEST_TIMED_OUT (7) if no majority of the remaining voters is alive.
+9. REQUEST_TIMED_OUT (7) if no majority of the remaining voters acknowledges the change within the fetch timeout. The
+   change stays in the log, so the leader loses its majority.
 
-A successful response has no error message, and is sent after the commit. The leader may remove itself, and then resigns
-shortly afterwards.
+A successful response has no error message, and is sent after the commit. The leader may remove itself, and then
+resigns.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from kafkaproto.messages import RemoveRaftVoterRequest, RemoveRaftVoterResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.results import ControllerResult
+from mockcontroller.decisions.results import ControllerResult, TimeLimit
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
@@ -54,13 +55,13 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         reason = f"the voters are {changes.format_voters(voters)}, and none has these ids"
         return _reject_voter(request.voter_id, reason)
 
-    rejection = changes.report_no_majority(node, remaining)
-    if rejection is not None:
-        return _reject(*rejection)
+    # Kafka waits for controller.quorum.request.timeout.ms, which has the same default.
+    time_limit = TimeLimit(node.config.fetch_timeout_s, _build_error_response(*changes.report_no_majority(remaining)))
     return ControllerResult(
         RemoveRaftVoterResponse(error_message=None),
         batches=(changes.voters_batch(remaining),),
         lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
+        time_limit=time_limit,
     )
 
 

@@ -131,13 +131,13 @@ def _has_reported(node: NodeState, voter: Voter) -> bool:
     """Return whether the voter has sent its kraft.version range to this leader."""
     raft = node.raft
     voter_id = voter.voter_id
-    if voter_id in raft.remote_voter_ids:
+    if voter_id in raft.remote_voter_ids or voter_id in raft.dead:
         has_fetched = raft.replication.followers.find(voter_id, voter.directory_id) is not None
         if not has_fetched:
             return False
-    elif voter_id not in raft.members and voter_id not in raft.last_fetch_ms:
-        # The voter has not run under this leader. It is simulated, and counts as having reported unless it is dead.
-        return voter_id not in raft.dead
+    elif voter_id not in raft.members:
+        # A simulated voter counts as having reported.
+        return True
 
     # Another voter reports its range only if its release can upgrade kraft.version. An unknown release counts as such.
     registration = node.pending.registrations.get(voter_id)

@@ -62,7 +62,7 @@ def _is_electable(node: NodeState, candidate: Candidate) -> bool:
         return False
 
     # A follower trusts a killed leader until its fetch timeout.
-    if node.leader_id not in (NO_LEADER, node.node_id):
+    if node.trusts_leader and node.leader_id not in (NO_LEADER, node.node_id):
         return False
 
     # An epoch with records has had its leader, and must not get a second one. A pre-vote is for the next epoch.

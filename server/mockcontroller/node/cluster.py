@@ -1,7 +1,8 @@
 """The life cycle of a quorum in one process: its nodes have their own listeners, and share one log.
 
 Once started, every node accepts clients, and if there is a leader, all are registered. A killed node drops its
-connections at once, and neither leads nor acknowledges until it restarts; the others keep running.
+connections at once, and neither leads nor acknowledges until it restarts; the others keep running. A stopped
+node hands over first, and a paused one keeps its connections but responds to nothing.
 """
 
 from __future__ import annotations
@@ -200,21 +201,21 @@ class Cluster:
     async def elect(self, node_id: int) -> None:
         """Make a node the leader in a new epoch. Returns once it is active, or once another node was elected.
 
-        Raises `ClusterStateError` for a node that does not run, is not a voter, or has no majority.
+        Raises `ClusterStateError` for a node that does not run, or that the voters would not elect.
         """
         if node_id in self.real_brokers:
             raise ClusterStateError(f"node {node_id} is a broker, so it can't lead")
         self._check_running(node_id)
         controller = self.nodes[node_id].controller
         if not controller.state.may_lead:
-            is_voter = node_id in controller.state.voter_ids
-            reason = "has no majority of the voters" if is_voter else "is not a voter"
-            raise ClusterStateError(f"node {node_id} {reason}, so it can't lead")
+            raise ClusterStateError(f"node {node_id} {_explain_ineligibility(controller.state)}, so it can't lead")
         await controller.lead()
 
     async def resign(self) -> int:
         """Make the leader resign. Returns the next leader's id once it is active, or -1 without a majority."""
         leader = self.nodes.get(self.raft.leader_id)
+        if self.raft.leader_id in self.raft.pauses:
+            raise ClusterStateError(f"node {self.raft.leader_id} is paused, so it can't resign")
         if leader is not None:
             leader.controller.hand_over()
         return await self._wait_for_active_leader()
@@ -232,16 +233,43 @@ class Cluster:
             await self._running.cancel(node_id)
         return self.active_id
 
-    def get_real_broker(self, node_id: int, *, advice: str = "") -> BrokerRunner:
-        """Return a real broker. For any other node, raises `ClusterStateError`, whose text ends with ``advice``."""
-        if node_id not in self.real_brokers:
-            broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
-            raise ClusterStateError(f"node {node_id!r} is not one of the real brokers ({broker_ids}){advice}")
-        return self.real_brokers[node_id]
-
     async def shut_down(self, node_id: int) -> None:
-        """Take a real broker through a controlled shutdown. Raises `ClusterStateError` for any other node."""
-        await self.get_real_broker(node_id, advice="; to end a mock node, use kill").stop()
+        """End a node or a real broker gracefully. Raises `ClusterStateError` if the node does not run."""
+        if node_id in self.real_brokers:
+            await self.real_brokers[node_id].stop()
+            return
+        async with self._restart_lock:
+            self._check_running(node_id)
+            if node_id in self.raft.pauses:
+                self.raft.resume(node_id)
+            is_broker = node_id in self.raft.broker_state.endpoints
+            self.raft.stop(node_id)
+            self.nodes[node_id].stop()
+            if is_broker:
+                from mockcontroller.controller.combined_nodes import fence_stopped_broker
+
+                await fence_stopped_broker(self.raft, node_id)
+            await self._running.wait_until_ended(node_id)
+
+    def pause(self, node_id: int) -> None:
+        """Suspend a node or a real broker. Raises `ClusterStateError` if the node does not run, or is paused."""
+        if node_id in self.real_brokers:
+            self.real_brokers[node_id].pause()
+            return
+        self._check_running(node_id)
+        if node_id in self.raft.pauses:
+            raise ClusterStateError(f"node {node_id} is paused")
+        self.raft.pause(node_id)
+
+    def resume(self, node_id: int) -> None:
+        """Continue a node or a real broker. Raises `ClusterStateError` if the node is not paused."""
+        if node_id in self.real_brokers:
+            self.real_brokers[node_id].resume()
+            return
+        self._check_running(node_id)
+        if node_id not in self.raft.pauses:
+            raise ClusterStateError(f"node {node_id} is not paused")
+        self.raft.resume(node_id)
 
     async def roll(self) -> None:
         """Restart the real brokers, one at a time. Raises `ClusterStateError` without any."""
@@ -277,7 +305,7 @@ class Cluster:
         if needs_mock_broker and node_id not in self.addresses("broker"):
             raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
         if is_real_broker or new_port or properties is not None:
-            runner = self.get_real_broker(node_id, advice=", which new_port and properties are for")
+            runner = self._get_real_broker(node_id)
             from mockcontroller.node.real_brokers.restart import BrokerChanges
 
             changes = BrokerChanges.parse(
@@ -334,7 +362,7 @@ class Cluster:
     def fork(self, *, new_cluster_id: bool = False) -> Plan:
         """Return the plan of another cluster with the same nodes and committed state, at any free ports.
 
-        The same node leads, and killed nodes are killed there too.
+        The same node leads. Nodes that are down or paused here are killed there.
         """
         if self.plan.real_brokers is not None:
             raise ClusterStateError("a cluster with real brokers cannot be forked; start a new one")
@@ -446,13 +474,16 @@ class Cluster:
 
         if self.plan.real_brokers is None:
             await self._create_replicated_topics()
-        for node_id in self.plan.killed:
-            await self.kill(node_id)
-            # A node that the options declare killed has never fetched.
-            self.raft.last_fetch_ms.pop(node_id, None)
+        if self.plan.killed:
+            for node_id in self.plan.killed:
+                await self.kill(node_id)
+            self.raft.settle()
+            await self._wait_for_active_leader()
 
     async def _stop_nodes(self) -> None:
         """Stop the brokers first, while the controllers can still record that."""
+        for node_id in list(self.raft.pauses):
+            self.raft.resume(node_id)
         await self._stop_real_brokers()
         if self.raft.broker_state.endpoints:
             from mockcontroller.controller.combined_nodes import unregister_brokers
@@ -485,6 +516,14 @@ class Cluster:
                 await self._ended.wait()
             raise
 
+    def _get_real_broker(self, node_id: int) -> BrokerRunner:
+        if node_id not in self.real_brokers:
+            broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
+            raise ClusterStateError(
+                f"node {node_id!r} is not one of the real brokers ({broker_ids}), which new_port and properties are for"
+            )
+        return self.real_brokers[node_id]
+
     def _require_real_brokers(self) -> RealBrokers:
         if self._real_brokers is None:
             raise ClusterStateError("the mock has no real brokers; start it with --real-brokers")
@@ -508,7 +547,7 @@ class Cluster:
 
     async def _wait_for_active_leader(self) -> int:
         """Return the leader's id once it is active. If it is killed meanwhile, wait for its successor, if any."""
-        while self.raft.leader is not None:
+        while self.raft.committing_leader is not None:
             leader = self.nodes[self.raft.leader_id].controller
             if leader.state.is_active:
                 break
@@ -522,3 +561,14 @@ class Cluster:
         self._files.close()
         if self.plan.store is not None:
             self.plan.store.close()
+
+
+def _explain_ineligibility(node: NodeState) -> str:
+    """Return why a running node cannot be elected."""
+    if node.node_id in node.raft.pauses:
+        return "is paused"
+    if node.node_id not in node.voter_ids:
+        return "is not a voter"
+    if node.raft.has_majority(node.voter_ids) and node.raft.acknowledges(node.node_id):
+        return "lacks records that other voters have"
+    return "has no majority of the voters"

@@ -309,8 +309,14 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "controller_quorum_fetch_timeout_ms", "N",
-            "how long followers wait for a dead leader before they start an election",
+            "how long followers wait for a dead leader before they start an election; a leader without a majority "
+            "resigns after 1.5 times that",
             NUMBER, default=2_000, lowest=1,
+        ),
+        Option(
+            "observer_session_timeout_ms", "N",
+            "how long DescribeQuorum lists an observer after its last fetch; Kafka has no setting for it",
+            NUMBER, default=300_000, lowest=1,
         ),
     ),
     "storage": (

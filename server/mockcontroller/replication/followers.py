@@ -1,4 +1,4 @@
-"""Tracks the nodes outside this process that fetch the leader's log, and their progress.
+"""Tracks the nodes outside this process that fetch the leader's log, and the last fetch of local ones that are down.
 
 Only the leader has this state, which is not in the log. A new leader begins without followers, and learns of each at
 its next fetch.
@@ -11,9 +11,6 @@ from collections.abc import Iterator
 
 from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.messages.base import ZERO_UUID
-
-SESSION_MS = 300_000
-"""An observer expires after this time without a fetch."""
 
 MOST_FOLLOWERS = 10_000
 """The limit for tracked followers. No cluster has that many, but a client could invent ids to use up memory."""
@@ -83,9 +80,9 @@ class Followers:
                 return follower
         return None
 
-    def alive(self, now_ms: int) -> Iterator[Follower]:
-        """Iterate over the followers that have fetched within `SESSION_MS`."""
-        return (follower for follower in self._by_replica.values() if now_ms - follower.fetch_ms < SESSION_MS)
+    def alive(self, now_ms: int, session_ms: int) -> Iterator[Follower]:
+        """Iterate over the followers that have fetched within the session timeout."""
+        return (follower for follower in self._by_replica.values() if now_ms - follower.fetch_ms < session_ms)
 
     def clear(self) -> None:
         """Forget all followers, when a new epoch begins."""

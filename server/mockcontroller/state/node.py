@@ -92,9 +92,13 @@ class NodeState:
         """The image at the high watermark."""
         self.pending = Image()
         """The image at the log end offset."""
+        self.stale_image: Image | None = None
+        """What requests see in place of `committed` after a restart or a pause, until the node hears from a leader."""
         self.is_active = False
         """Whether this node is the active controller: it leads, and has committed the start of its epoch."""
         self.leader_id = NO_LEADER
+        self.trusts_leader = True
+        """False once the fetch timeout has passed without a response from ``leader_id``."""
         self.epoch = 0
         """The latest leader epoch that this node knows."""
         self.configured_voters: tuple[Voter, ...] = ()
@@ -152,13 +156,17 @@ class NodeState:
     @property
     def leads(self) -> bool:
         """Whether this node leads. As in Kafka, ``leader_id`` still names a resigned leader until the next epoch."""
-        return self.raft.leader_id == self.node_id
+        return self.raft.leader_id == self.node_id and not self.raft.has_resigned
+
+    @property
+    def is_resigning(self) -> bool:
+        """Whether this node has resigned in Raft, while its controller still validates requests as the active one."""
+        return self.raft.leader_id == self.node_id and self.raft.has_resigned
 
     @property
     def may_lead(self) -> bool:
-        """Whether this node is a voter, and a majority of the voters would acknowledge its writes."""
-        is_voter = self.node_id in self.voter_ids and self.raft.acknowledges(self.node_id)
-        return is_voter and self.raft.has_majority(self.voter_ids)
+        """Whether this node is a voter, and a majority of the voters would elect it."""
+        return self.raft.would_elect(self.node_id, self.voter_ids)
 
     @property
     def now_ms(self) -> int:

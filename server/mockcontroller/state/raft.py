@@ -1,7 +1,11 @@
 """A quorum within one process: the shared log, the epoch and the leader.
 
-Each leader has its own epoch and a majority. Its uncommitted records are dropped when it stops leading. Members see a
-new leader or commit before any response is sent. Elections are simulated: the next voter, or a chosen one, leads.
+Members see a new leader or commit before any response is sent. Elections are simulated: the next voter, or a chosen
+one, leads.
+
+A leader without a majority still appends records, which only the live nodes replicate. This uncommitted *tail* decides
+the next election, since a voter rejects a candidate with a shorter log than its own. The winner commits its part of the
+tail, and the rest is truncated.
 
 Remote nodes may fetch the log. A voter is one of three kinds:
 
@@ -16,12 +20,12 @@ Everything here belongs to one trio run and never waits, so no member sees anoth
 from __future__ import annotations
 
 import uuid
-from collections.abc import Awaitable, Callable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 from random import Random
-from typing import TYPE_CHECKING, NamedTuple, Protocol
+from typing import TYPE_CHECKING, NamedTuple
 
-from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
+from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.uuids import random_uuid
 from mockcontroller.state.broker_state import BrokerState
@@ -29,10 +33,10 @@ from mockcontroller.state.broker_state import BrokerState
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.kraft.metadata.quorum import ReplicaKey, Voter
-    from mockcontroller.exchange.requests import Reply, RequestContext
+    from kafkaproto.kraft.metadata.registrations import Endpoint
     from mockcontroller.replication.replication import Replication
     from mockcontroller.replication.snapshots import InitialImage
-    from mockcontroller.state.node import NodeState
+    from mockcontroller.state.member import Member
 
 NO_LEADER = -1
 
@@ -42,74 +46,6 @@ UNKNOWN_ADDRESS = ("127.0.0.1", 1)
 
 class NotLeaderError(Exception):
     """This node is not the active controller, or lost leadership before the records were committed."""
-
-
-class Member(Protocol):
-    """A running node, as the quorum sees it."""
-
-    @property
-    def node_id(self) -> int:
-        """The node's id."""
-        ...
-
-    @property
-    def voter_ids(self) -> Sequence[int]:
-        """The ids of the voters at the node's log end offset."""
-        ...
-
-    @property
-    def voters(self) -> Sequence[Voter]:
-        """The voters at the node's log end offset, with their directory ids."""
-        ...
-
-    @property
-    def api_versions(self) -> Mapping[int, tuple[int, int]]:
-        """The version range of each API that the node's controller listeners serve."""
-        ...
-
-    def look_for_leader(self) -> None:
-        """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
-        ...
-
-    def reschedule_broker_fencing(self) -> None:
-        """Let the broker session of a killed combined node start to expire. Called for the leader only."""
-        ...
-
-    def step_down(self) -> None:
-        """Stop leading: drop uncommitted records and notify their waiters. Called for the leader only."""
-        ...
-
-    def follow(self, leader_id: int, epoch: int) -> None:
-        """Record the new leader. Called for the leader too."""
-        ...
-
-    def schedule_election(self) -> None:
-        """Start an election after the fetch timeout, because there is no leader."""
-        ...
-
-    def handle_voter_contact(self, voter_id: int) -> None:
-        """Restart a remote voter's CheckQuorum timeout, and advance the high watermark. Called for the leader only."""
-        ...
-
-    def advance(self, high_watermark: int) -> None:
-        """Replay the committed records up to the high watermark. Called for followers only."""
-        ...
-
-    def start_election(self) -> None:
-        """Begin a new epoch as its leader, if a majority of the node's voters allows that."""
-        ...
-
-    async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:
-        """Write the batches that ``decide`` builds from the leader's state, and wait for their commit.
-
-        Returns the base offset of the first batch. Raises ``NotLeaderError`` if the node doesn't lead, or stops leading
-        before the commit.
-        """
-        ...
-
-    def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
-        """Handle a request without blocking, as `Controller.answer` does."""
-        ...
 
 
 class LeaderAndEpoch(NamedTuple):
@@ -125,6 +61,13 @@ class Lag(NamedTuple):
 
     end_offset: int
     caught_up_ms: int
+
+
+class Pause:
+    """One pause of a node. ``broker_endpoints`` are those of its broker role, if it has one."""
+
+    def __init__(self, broker_endpoints: tuple[Endpoint, ...] | None) -> None:
+        self.broker_endpoints = broker_endpoints
 
 
 class Raft:
@@ -153,6 +96,8 @@ class Raft:
         self.first_epoch = first_epoch
         """The first epoch of this log. A node with records of an earlier epoch has them from a log that was lost."""
         self.leader_id = NO_LEADER
+        self.has_resigned = False
+        """Whether the leader has resigned, while all nodes still name it. It then writes nothing."""
         self.high_watermark = high_watermark
         self.acknowledged_end = high_watermark
         """The end offset that the leader itself acknowledges. Nodes that fetch are sent no records beyond it."""
@@ -161,13 +106,13 @@ class Raft:
         self.broker_state = BrokerState()
         """The state of the members' broker roles, which live and die with them."""
         self.dead: set[int] = set()
-        """Nodes that neither lead nor acknowledge: killed ones, and absent voters that count as down."""
+        """Nodes that neither lead nor acknowledge: those that ended or are paused, and absent voters that are down."""
+        self.pauses: dict[int, Pause] = {}
+        """The paused members, by id."""
         self.lagging: dict[int, Lag] = {}
         """Local followers that fetch, but make no progress. They neither lead nor acknowledge."""
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
-        self.last_fetch_ms: dict[int, int] = {}
-        """The timestamp of the last fetched record, for each node that was killed under the current leader."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
         self.commit_faults: set[object] = set()
@@ -183,6 +128,8 @@ class Raft:
         self._voted_for = voted_for
         """The remote candidate that got the vote in this epoch."""
         self._members: dict[int, Member] = {}
+        self._log_ends: dict[int, int] = {}
+        """The log end offset of each node that has ended."""
         self._directories = dict(directories or {})
         self._lost_directories: set[uuid.UUID] = set()
 
@@ -252,6 +199,39 @@ class Raft:
             return None
         return self.remote_leader_api_versions if self.leader is None else self.leader.api_versions
 
+    @property
+    def has_responsive_leader(self) -> bool:
+        """Whether there is a leader, local or not, from which a node can fetch."""
+        return self.leader_id != NO_LEADER and self.leader_id not in self.pauses and not self.has_resigned
+
+    @property
+    def committing_leader(self) -> Member | None:
+        """The leader, if it is a local member whose writes need not wait for a node to return."""
+        leader = self.leader
+        if leader is None or not self.has_responsive_leader:
+            return None
+        return leader if self.is_intact or self.has_majority(leader.voter_ids) else None
+
+    @property
+    def is_intact(self) -> bool:
+        """Whether every voter acknowledges each record at once, so that no majority must be counted."""
+        return not (self.remote_voter_ids or self.dead or self.lagging or self._lost_directories)
+
+    def would_elect(self, candidate_id: int, voter_ids: Sequence[int]) -> bool:
+        """Return whether the candidate is one of these voters, and a majority of them would vote for it."""
+        if candidate_id not in voter_ids or not self.acknowledges(candidate_id):
+            return False
+        candidate_end = self._find_log_end(candidate_id)
+        granting_ids = (voter_id for voter_id in voter_ids if self._find_log_end(voter_id) <= candidate_end)
+        return 2 * sum(map(self.acknowledges, granting_ids)) > len(voter_ids)
+
+    def _find_log_end(self, node_id: int) -> int:
+        """Return the end of a node's part of the tail. Only a member's part is known."""
+        member = self._members.get(node_id)
+        if member is None:
+            return self.high_watermark
+        return max(self.high_watermark, min(member.log_end_offset, self.acknowledged_end))
+
     def has_majority(self, voter_ids: Sequence[int]) -> bool:
         """Return whether more than half of these voters acknowledge a leader's writes."""
         return 2 * sum(map(self.acknowledges, voter_ids)) > len(voter_ids)
@@ -284,16 +264,17 @@ class Raft:
     def replace_directory(self, node_id: int) -> None:
         """Give a stopped node an empty disk. It gets a new directory id when it starts."""
         assert node_id not in self._members, "stop the node first"
+        self._log_ends.pop(node_id, None)
         if node_id in self._directories:
             directory_id = self._directories.pop(node_id)
             self._lost_directories.add(directory_id)
 
     def start_lagging(self, node_id: int, now_ms: int) -> None:
-        """Keep a follower at its present offset. A leader that loses its majority resigns at once."""
+        """Keep a follower at its present offset."""
         assert node_id in self._members.keys() - {self.leader_id}, "only a running follower can lag"
         self.lagging[node_id] = Lag(self.high_watermark, now_ms)
-        if self.leader is not None and not self.has_majority(self.leader.voter_ids):
-            self.elect_next(self.leader, self.leader_id)
+        if self.leader is not None:
+            self.leader.review_majority()
 
     def stop_lagging(self, node_id: int) -> None:
         """Let a lagging follower catch up. If there is no leader, an election follows."""
@@ -302,6 +283,7 @@ class Raft:
         member.advance(self.high_watermark)
         if self.leader_id == NO_LEADER:
             member.schedule_election()
+        self._handle_return(member)
 
     def record_fetch(
         self, replica_id: int, directory_id: uuid.UUID, offset: int, voters: Iterable[Voter], now_ms: int
@@ -367,11 +349,18 @@ class Raft:
 
     def join(self, member: Member) -> None:
         """Add a starting node, and let it replay the committed records."""
-        self._members[member.node_id] = member
-        self.dead.discard(member.node_id)
-        self.remote_voter_ids.discard(member.node_id)
+        node_id = member.node_id
+        is_restart = node_id in self.dead
+        self._members[node_id] = member
+        self.dead.discard(node_id)
+        self.remote_voter_ids.discard(node_id)
+        if is_restart:
+            member.forget_high_watermark()
         member.follow(self.leader_id, self.epoch)
         member.advance(self.high_watermark)
+        if is_restart:
+            member.replicate(max(self._log_ends.pop(node_id, 0), self.high_watermark))
+            self._handle_return(member)
 
     def leave(self, member: Member) -> None:
         """Remove a stopping node. If it is the leader, the quorum is left without one."""
@@ -381,48 +370,130 @@ class Raft:
             del self._members[member.node_id]
 
     def kill(self, node_id: int) -> None:
-        """Remove a running node as if it had crashed.
+        """Remove a node as if it had crashed. If it was the leader, an election follows after the fetch timeout."""
+        self._remove(self._members[node_id], hands_over=self.has_resigned)
 
-        If it was the leader, the other nodes elect a leader after the fetch timeout. A leader that loses its majority
-        resigns at once.
-        """
-        killed = self._members.pop(node_id)
-        self.dead.add(node_id)
-        self.lagging.pop(node_id, None)
-        self.last_fetch_ms[node_id] = self.log.last_timestamp
-        if self.leader_id == node_id:
-            killed.step_down()
+    def stop(self, node_id: int) -> None:
+        """Remove a node that shuts down gracefully. If it was the leader, the next voter leads at once."""
+        self._remove(self._members[node_id], hands_over=True)
+
+    def _remove(self, member: Member, *, hands_over: bool) -> None:
+        node_id = member.node_id
+        self._mark_dead(member)
+        if self.leader is member and hands_over:
+            self.elect_next(member, former_leader_id=node_id)
+        elif self.leader is member:
+            member.step_down()
             self.leader_id = NO_LEADER
             self.wake_fetchers()
-            self.on_change()
 
+        del self._members[node_id]
+        self._log_ends[node_id] = member.log_end_offset
+        self.lagging.pop(node_id, None)
+        self.pauses.pop(node_id, None)
+        self._handle_loss(member)
+
+    def pause(self, node_id: int) -> None:
+        """Suspend a member. If it is the leader, it is replaced after the fetch timeout."""
+        member = self._members[node_id]
+        self.pauses[node_id] = Pause(self.broker_state.endpoints.get(node_id))
+        member.pause()
+        self._mark_dead(member)
+        self._handle_loss(member)
+
+    def resume(self, node_id: int) -> None:
+        """Continue a paused member. If there is no leader, an election follows at once."""
+        member = self._members[node_id]
+        pause = self.pauses.pop(node_id)
+        if pause.broker_endpoints is not None:
+            self.broker_state.endpoints[node_id] = pause.broker_endpoints
+        self.dead.discard(node_id)
+        member.resume()
         if self.leader_id == NO_LEADER:
-            for member in self._members.values():
-                member.schedule_election()
+            member.follow(NO_LEADER, self.epoch)
+            member.start_election()
         else:
-            # If the leader is not a local member, the killed node supplies the voter set.
-            leader_or_killed = self.leader or killed
-            if not self.has_majority(leader_or_killed.voter_ids):
-                self.elect_next(leader_or_killed, former_leader_id=leader_or_killed.node_id)
+            self._announce_leader()
+        self._handle_return(member)
 
-        broker_endpoints = self.broker_state.endpoints.pop(node_id, None)
-        if broker_endpoints is not None and self.leader is not None:
-            self.leader.reschedule_broker_fencing()
+    def settle(self) -> None:
+        """Skip the timeouts that follow the loss of nodes, as if those nodes had been down for a long time."""
+        self.replication.followers.clear()
+        member = self.leader or next(iter(self._members.values()), None)
+        if member is not None and self.committing_leader is None:
+            self.elect_next(member, former_leader_id=self.leader_id)
+            self._announce_leader()
+
+    def _mark_dead(self, member: Member) -> None:
+        """Stop counting a member as a voter and as a broker. The leader remembers its last fetch."""
+        leader = self.leader
+        if leader is not None and leader is not member and member.node_id not in self.dead:
+            self.replication.followers.record_fetch(
+                member.node_id, member.directory_id, member.log_end_offset, self.acknowledged_end, leader.now_ms
+            )
+        self.dead.add(member.node_id)
+        self.broker_state.endpoints.pop(member.node_id, None)
+
+    def _handle_loss(self, lost: Member) -> None:
+        """Start the timeouts by which the other nodes notice that this one is silent."""
+        if self.leader_id == NO_LEADER or self.leader is lost:
+            for member in self._iter_members_except(lost):
+                member.schedule_election()
+        elif self.leader is not None:
+            self.leader.review_majority()
+        elif not self.has_majority(lost.voter_ids):
+            # The leader is not a local member, so the lost node supplies the voter set.
+            self.elect_next(lost, former_leader_id=lost.node_id)
+        self.on_change()
+
+    def _handle_return(self, member: Member) -> None:
+        """Count a member that fetches again towards the leader's majority."""
+        if self.leader_id in self.pauses:
+            member.schedule_election()
+        elif self.leader is not None:
+            self.replicate_tail()
+            self.leader.review_majority()
+            # The followers look for work that they left undone while the leader could not commit.
+            self.record_commit(self.high_watermark)
+        self.on_change()
+
+    def replicate_tail(self) -> None:
+        """Let the live followers fetch the records that the leader has acknowledged, but not committed."""
+        if self.acknowledged_end > self.high_watermark:
+            for member in self._iter_members_except(self.leader):
+                if member.node_id not in self.dead and member.node_id not in self.lagging:
+                    member.replicate(self.acknowledged_end)
+
+    def _truncate_tail(self, end_offset: int) -> None:
+        """Drop the part of the tail that a new leader lacks, from the log of every node."""
+        if end_offset >= self.acknowledged_end:
+            return
+        self.log.truncate(end_offset)
+        self.acknowledged_end = end_offset
+        self._log_ends = {node_id: min(log_end, end_offset) for node_id, log_end in self._log_ends.items()}
+        for member in self._members.values():
+            if member.log_end_offset > end_offset:
+                member.replicate(end_offset)
+
+    def _announce_leader(self) -> None:
+        for member in list(self._members.values()):
+            member.follow(self.leader_id, self.epoch)
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
         if self.leader is not None and self.leader_id != leader_id:
             self.leader.step_down()
+        if leader_id != NO_LEADER:
+            self._truncate_tail(self._find_log_end(leader_id))
         # A vote lasts for its whole epoch, also after that epoch's leader has become known.
         if epoch != self.epoch:
             self._voted_for = None
         self.epoch = self.epoch + 1 if epoch is None else epoch
         self.leader_id = leader_id
         self.remote_leader_api_versions = None
-        self.last_fetch_ms.clear()
+        self.has_resigned = False
 
-        for member in list(self._members.values()):
-            member.follow(leader_id, self.epoch)
+        self._announce_leader()
         if self._replication is not None:
             self._replication.begin_epoch()
         self.on_change()
@@ -455,15 +526,23 @@ class Raft:
         # A static quorum stores no directory id with its votes.
         return voted_id == candidate_id and voted_directory_id in (ZERO_UUID, candidate_directory_id)
 
+    def resign(self) -> None:
+        """Make the leader stop writing and serving the quorum. All nodes name it until the next election."""
+        assert self.leader is not None, "only a local leader can resign"
+        self.has_resigned = True
+        self.leader.step_down()
+        self.wake_fetchers()
+
     def vacate(self) -> None:
         """Make the leader step down, leaving the quorum without a leader until the next epoch.
 
-        As in Kafka, the former leader still reports itself as the leader.
+        As in Kafka, the former leader reports itself as the leader for a while.
         """
         leader = self.leader
         if leader is not None:
             leader.step_down()
         self.leader_id = NO_LEADER
+        self.has_resigned = False
         for member in self._iter_members_except(leader):
             member.follow(NO_LEADER, self.epoch)
         self.wake_fetchers()
@@ -479,12 +558,12 @@ class Raft:
         election.
         """
         self.vacate()
-        # The voters are read only after the leader has dropped its uncommitted records, which may change the voters.
+        # The voters are read only after the leader has dropped its unacknowledged records, which may change them.
         voter_ids = member.voter_ids
-        if not self.has_majority(voter_ids):
+        candidates = self._list_candidates(voter_ids, after_id=former_leader_id)
+        if not candidates and not self.has_majority(voter_ids):
             return
 
-        candidates = self._list_candidates(voter_ids, after_id=former_leader_id)
         yields_to_remote_voters = candidates == [former_leader_id] and self.remote_voters_have_majority(voter_ids)
         if not candidates or yields_to_remote_voters:
             member.look_for_leader()
@@ -501,11 +580,13 @@ class Raft:
         """Return the local and simulated voters that may lead, in round-robin order after ``after_id``."""
         start = voter_ids.index(after_id) + 1 if after_id in voter_ids else 0
         rotated_ids = (*voter_ids[start:], *voter_ids[:start])
-        return [
-            voter_id
-            for voter_id in rotated_ids
-            if self.acknowledges(voter_id) and voter_id not in self.remote_voter_ids
-        ]
+
+        def may_lead(voter_id: int) -> bool:
+            # A member runs with the voter set of its own log, which its part of the tail may have changed.
+            member = self._members.get(voter_id)
+            return self.would_elect(voter_id, voter_ids if member is None else member.voter_ids)
+
+        return [voter_id for voter_id in rotated_ids if voter_id not in self.remote_voter_ids and may_lead(voter_id)]
 
     def record_commit(self, high_watermark: int) -> None:
         """Advance the high watermark, and let the followers replay the newly committed records."""

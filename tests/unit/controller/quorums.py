@@ -91,6 +91,14 @@ class Quorum:
     async def kill(self, node_id: int) -> None:
         """End a node as a crash would."""
         self.raft.kill(node_id)
+        await self._end(node_id)
+
+    async def stop(self, node_id: int) -> None:
+        """End a node as a graceful shutdown would."""
+        self.raft.stop(node_id)
+        await self._end(node_id)
+
+    async def _end(self, node_id: int) -> None:
         del self.peers[node_id]
         scope, ended = self._tasks.pop(node_id)
         scope.cancel()

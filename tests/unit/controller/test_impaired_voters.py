@@ -79,12 +79,13 @@ async def test_lagging_voter_counts_once_it_has_caught_up(autojump_clock):
         assert quorum.active.controller.state.is_active
 
 
-async def test_lagging_voters_are_neither_elected_nor_counted_for_the_majority():
+async def test_lagging_voters_are_neither_elected_nor_counted_for_the_majority(autojump_clock):
     async with running_quorum(THREE_NODES) as quorum:
         quorum.raft.start_lagging(2, LAGGING_SINCE_MS)
         quorum.active.controller.hand_over()
         assert quorum.raft.leader_id == 3
         quorum.raft.start_lagging(1, LAGGING_SINCE_MS)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert quorum.raft.leader_id == NO_LEADER
 
 
@@ -92,6 +93,7 @@ async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
     async with running_quorum(THREE_NODES) as quorum:
         old_directory = get_directory_id(quorum.active, voter_id=3)
         await reformat(quorum, node_id=3)
+        quorum.active.controller.hand_over()
         partition, _ = await describe_quorum(quorum.active)
         (observer,) = partition.observers
         *_, voter = partition.current_voters
@@ -103,14 +105,15 @@ async def test_reformatted_voter_is_a_dead_voter_and_a_live_observer():
         assert observer.replica_directory_id != old_directory
 
 
-async def test_reformatted_voter_does_not_count_for_the_majority():
+async def test_reformatted_voter_does_not_count_for_the_majority(autojump_clock):
     async with running_quorum(THREE_NODES) as quorum:
         await reformat(quorum, node_id=3)
         await quorum.kill(2)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert quorum.raft.leader_id == NO_LEADER
 
 
-async def test_reformatted_voter_counts_after_it_is_removed_and_added():
+async def test_reformatted_voter_counts_after_it_is_removed_and_added(autojump_clock):
     async with running_quorum(THREE_NODES) as quorum:
         await reformat(quorum, node_id=3)
         partition, _ = await describe_quorum(quorum.active)
@@ -118,12 +121,14 @@ async def test_reformatted_voter_counts_after_it_is_removed_and_added():
         assert await remove_voter(quorum.active, voter_id=3) == ErrorCode.NONE
         assert await add_voter(quorum.active, voter_id=3, voter_directory_id=new_directory) == ErrorCode.NONE
         await quorum.kill(2)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert quorum.raft.leader_id == 1
 
 
-async def test_reformatted_voter_of_a_static_quorum_still_counts():
+async def test_reformatted_voter_of_a_static_quorum_still_counts(autojump_clock):
     """A static quorum identifies its voters by node id alone."""
     async with running_quorum(THREE_NODES, quorum="static") as quorum:
         await reformat(quorum, node_id=3)
         await quorum.kill(2)
+        await trio.sleep(FAILOVER_WAIT_S)
         assert quorum.raft.leader_id == 1

@@ -18,7 +18,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import STALE_4_0, STALE_ID
-from tests.unit.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
+from tests.unit.controller.quorums import Quorum, running_quorum
 
 THREE_NODES = "3000=4.4,3001=4.4,3002=4.4"
 FIVE_NODES = f"{THREE_NODES},3003=4.4,3004=4.4"
@@ -33,6 +33,8 @@ BACKOFF_WAIT_S = 5
 """Longer than the maximum election backoff of 1 s."""
 REGISTRATION_WAIT_S = 0.04
 """Just over the 35 ms after which a node renews an outdated registration."""
+RESIGNATION_S = 3
+"""How long a leader without a majority leads at the default fetch timeout."""
 MARGIN_S = 0.01
 
 
@@ -54,14 +56,17 @@ async def test_all_nodes_report_the_next_leader_in_a_new_epoch() -> None:
         assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3001, epoch=2))
 
 
-async def test_quorum_has_no_active_leader_until_the_majority_returns() -> None:
-    """As in Kafka, the former leader reports itself as leader until the next epoch begins."""
+async def test_quorum_has_no_active_leader_until_the_majority_returns(autojump_clock) -> None:
+    """As in Kafka, the former leader reports itself as leader for a while."""
     async with running_quorum("3000=4.4,3001=4.4,3002=4.4,3003=4.4", voters="3000,3001,3002") as quorum:
         await quorum.kill(3001)
         assert quorum.raft.leader_id == 3000
 
         await quorum.kill(3002)
+        await trio.sleep(RESIGNATION_S + MARGIN_S)
         assert get_leader_views(quorum) == {3000: LeaderView(3000, epoch=1), 3003: LeaderView(NO_LEADER, epoch=1)}
+        await trio.sleep(FAILOVER_WAIT_S)
+        assert get_leader_views(quorum) == dict.fromkeys((3000, 3003), LeaderView(NO_LEADER, epoch=1))
         assert not quorum[3000].controller.state.is_active
         assert await quorum[3000].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
         await quorum[3000].controller.lead()
@@ -72,7 +77,7 @@ async def test_quorum_has_no_active_leader_until_the_majority_returns() -> None:
         assert await quorum.active.unregister_controller(STALE_ID) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
 
 
-async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
+async def test_held_write_is_dropped_when_the_leader_resigns(autojump_clock) -> None:
     committers = {3000: HeldCommitter(holding=False)}
     async with (
         running_quorum(THREE_NODES, committers=committers, register=[STALE_4_0]) as quorum,
@@ -90,16 +95,18 @@ async def test_waiting_write_fails_when_the_majority_is_lost() -> None:
         await quorum.kill(3001)
         assert codes == []
         await quorum.kill(3002)
-        await trio.testing.wait_all_tasks_blocked()
+        await trio.sleep(RESIGNATION_S + MARGIN_S)
         assert codes == [ErrorCode.NOT_CONTROLLER]
         assert STALE_ID in leader.controller.state.pending.registrations
 
 
-async def test_one_of_two_voters_cannot_lead(autojump_clock: trio.testing.MockClock) -> None:
-    async with running_quorum("3000=4.4,3001=4.4") as quorum:
+@pytest.mark.parametrize(("release", "named_id"), [("4.4", 3000), ("3.9", NO_LEADER)])
+async def test_one_of_two_voters_cannot_lead(autojump_clock, release, named_id) -> None:
+    """With pre-votes, the survivor starts no election, and so goes on naming the dead leader."""
+    async with running_quorum(f"3000={release},3001={release}") as quorum:
         await quorum.kill(3000)
         await trio.sleep(FAILOVER_WAIT_S)
-        assert get_leader_views(quorum) == {3001: LeaderView(NO_LEADER, epoch=1)}
+        assert get_leader_views(quorum) == {3001: LeaderView(named_id, epoch=1)}
 
 
 @pytest.mark.parametrize("fetch_timeout_ms", [2000, 500])
@@ -166,43 +173,6 @@ async def test_node_started_without_a_leader_registers_after_the_election(
         await quorum.start(3001)
         await trio.sleep(REGISTRATION_WAIT_S)
         assert state.committed.registrations[3000].incarnation_id == state.incarnation_id
-
-
-async def test_voter_is_removed_only_if_the_new_set_has_a_live_majority() -> None:
-    async with running_quorum(THREE_NODES) as quorum:
-        await quorum.kill(3002)
-        assert await remove_voter(quorum.active, voter_id=3001) == ErrorCode.REQUEST_TIMED_OUT
-        assert await remove_voter(quorum.active, voter_id=3002) == ErrorCode.NONE
-
-
-async def test_voter_is_added_only_if_the_new_set_has_a_live_majority() -> None:
-    async with running_quorum(THREE_NODES) as quorum:
-        # Leave 3000 as the only voter, with 3001 as a live observer and 3002 as a dead one.
-        await quorum.kill(3002)
-        assert await remove_voter(quorum.active, voter_id=3002) == ErrorCode.NONE
-        await quorum.start(3002)
-        assert await remove_voter(quorum.active, voter_id=3001) == ErrorCode.NONE
-        await quorum.kill(3002)
-        assert list_voter_ids(quorum.active) == [3000]
-        assert await add_voter(quorum.active, voter_id=3002) == ErrorCode.REQUEST_TIMED_OUT
-        assert await add_voter(quorum.active, voter_id=3001) == ErrorCode.NONE
-
-
-async def test_removed_leader_is_not_reelected_after_a_failed_commit(autojump_clock: trio.testing.MockClock) -> None:
-    """The commit fails just before the leader would have resigned."""
-    committers = {3000: HeldCommitter(holding=False)}
-    async with (
-        running_quorum(THREE_NODES, committers=committers, register=[STALE_4_0]) as quorum,
-        trio.open_nursery() as nursery,
-    ):
-        leader = quorum.active
-        assert await remove_voter(leader, voter_id=3000) == ErrorCode.NONE
-        committers[3000].hold()
-        nursery.start_soon(leader.unregister_controller, STALE_ID)
-        await committers[3000].held()
-        committers[3000].fail()
-        await trio.testing.wait_all_tasks_blocked()
-        assert get_leader_views(quorum) == dict.fromkeys((3000, 3001, 3002), LeaderView(3001, epoch=2))
 
 
 async def test_delayed_election_does_not_depose_a_newer_leader(

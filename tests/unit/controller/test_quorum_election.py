@@ -238,7 +238,7 @@ async def test_fetches_from_another_directory_do_not_keep_the_leader_active(
         assert not peer.controller.state.is_active
 
 
-async def test_new_voter_that_stops_fetching_is_rolled_back(autojump_clock: trio.testing.MockClock) -> None:
+async def test_new_voter_that_stops_fetching_ends_the_majority(autojump_clock: trio.testing.MockClock) -> None:
     """It fetched only as an observer, so the record that adds it is never committed."""
     async with running_controller(dial=build_probe(), ask=RemoteVoter().ask) as peer, trio.open_nursery() as nursery:
         await catch_up(peer)
@@ -249,9 +249,8 @@ async def test_new_voter_that_stops_fetching_is_rolled_back(autojump_clock: trio
         assert peer.controller.state.committed.end_offset < peer.controller.log.end_offset
 
         await trio.sleep(2 * MARGIN_S)
-        assert list_voter_ids(peer) == [MOCK_ID]
-        assert peer.controller.state.epoch == FIRST_EPOCH + 1
-        assert peer.controller.state.is_active
+        assert list_voter_ids(peer) == [MOCK_ID, NEW_VOTER]
+        assert not peer.controller.state.is_active
 
 
 async def test_removed_leader_reports_itself_until_another_is_elected(autojump_clock) -> None:

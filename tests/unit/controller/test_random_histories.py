@@ -1,6 +1,6 @@
-"""Tests random histories of elections, kills, starts, voter changes, and held or failed commits (S4, U1, U3).
+"""Tests random histories of elections, outages of nodes, voter changes, and held or failed commits (S4, U1, U3).
 
-The invariants are checked after every step of any task. A model tracks live nodes, voters and acknowledged writes.
+The invariants are checked after every step of any task. A model tracks live nodes and acknowledged writes.
 `make test` runs a few short histories, and `make long NAME=histories` many more.
 
 Requirement ids, such as S4, are defined in docs/dev/requirements.md.
@@ -52,7 +52,7 @@ class Shape(NamedTuple):
 
     def select_live_voters(self, voters: Iterable[int], quorum: Quorum) -> set[int]:
         """Return the voters that acknowledge writes."""
-        acknowledging = set(quorum.raft.members) | ({ABSENT_VOTER} - self.dead)
+        acknowledging = (quorum.raft.members.keys() - quorum.raft.pauses.keys()) | ({ABSENT_VOTER} - self.dead)
         return acknowledging.intersection(voters)
 
 
@@ -79,6 +79,16 @@ class InvariantChecker(trio.abc.Instrument):
         self._epoch_by_node: dict[int, int] = {}
         self._committed: list[Batch] = []
         self._high_watermark = 0
+        self._record_commit = quorum.raft.record_commit
+        quorum.raft.record_commit = self._check_commit
+
+    def _check_commit(self, high_watermark: int) -> None:
+        raft = self._quorum.raft
+        if high_watermark > raft.high_watermark:
+            voter_ids = raft.leader.voter_ids
+            alive = self._shape.select_live_voters(voter_ids, self._quorum)
+            self._require(2 * len(alive) > len(voter_ids), f"node {raft.leader_id} commits without a majority")
+        self._record_commit(high_watermark)
 
     def after_task_step(self, _task: trio.lowlevel.Task) -> None:
         states = [peer.controller.state for peer in self._quorum.peers.values()]
@@ -102,9 +112,6 @@ class InvariantChecker(trio.abc.Instrument):
     def _check_active_nodes(self, states: list[NodeState]) -> None:
         active = [state for state in states if state.is_active]
         self._require(len(active) <= 1, "two nodes are active")
-        for state in active:
-            alive = self._shape.select_live_voters(state.voter_ids, self._quorum)
-            self._require(2 * len(alive) > len(state.voter_ids), f"node {state.node_id} is active without a majority")
 
     def _check_high_watermark(self) -> None:
         raft = self._quorum.raft
@@ -137,7 +144,6 @@ class History:
         self._quorum = quorum
         self._committers = committers
         self._random = rng
-        self._voters = set(shape.voters)
         self._killed: set[int] = set()
         self._acknowledged: set[int] = set()
         self._last_written_id = FIRST_WRITTEN_ID
@@ -148,8 +154,11 @@ class History:
             self._write_to_any_node: 10,
             self._elect: 3,
             self._resign: 2,
-            self._kill: 3,
+            self._kill: 2,
+            self._stop: 1,
             self._start: 4,
+            self._pause: 2,
+            self._resume: 2,
             self._remove_voter: 1,
             self._add_voter: 1,
             self._hold_commits: 3,
@@ -163,14 +172,18 @@ class History:
             await trio.testing.wait_all_tasks_blocked()
             for committer in self._committers.values():
                 committer.release()
+            for node_id in list(self._quorum.raft.pauses):
+                self._quorum.raft.resume(node_id)
         if not self._quorum.peers:
             # Only a running node can simulate the election of the absent voter, or observe its result.
             await self._start()
         # Wait for delayed elections and registrations.
-        await trio.sleep(5)
+        await trio.sleep(10)
 
     async def _pause_randomly(self) -> None:
-        match self._random.choice(["settle", "sleep", "overlap"]):
+        match self._random.choice(["settle", "sleep", "overlap"] * 5 + ["time out"]):
+            case "time out":
+                await trio.sleep(self._random.random() * 4)
             case "settle":
                 await trio.testing.wait_all_tasks_blocked()
             case "sleep":
@@ -181,10 +194,19 @@ class History:
     async def check_settled_state(self) -> None:
         """Compare the quorum with the model, once no step is in progress."""
         raft = self._quorum.raft
-        alive = self._shape.select_live_voters(self._voters, self._quorum)
-        has_majority = 2 * len(alive) > len(self._voters)
-        has_leader = raft.leader_id in alive
-        assert has_leader == has_majority
+        states = [peer.controller.state for peer in self._quorum.peers.values()]
+        # Among the nodes with the longest log, a voter with a live majority can always be elected.
+        longest = max(states, key=lambda state: state.pending.end_offset)
+        alive = self._shape.select_live_voters(longest.voter_ids, self._quorum)
+        has_majority = 2 * len(alive) > len(longest.voter_ids)
+        has_candidate = longest.pending.end_offset == raft.high_watermark or any(
+            state.pending.end_offset == longest.pending.end_offset for state in states if state.node_id in alive
+        )
+        if raft.leader_id == NO_LEADER:
+            assert not (has_majority and has_candidate)
+        else:
+            assert has_majority
+            assert raft.leader_id in alive
         if raft.leader is None:
             await self._check_without_running_leader()
         else:
@@ -192,7 +214,7 @@ class History:
         self._check_images_hold_the_acknowledged_writes()
 
     async def _check_without_running_leader(self) -> None:
-        running_voters = self._voters & self._quorum.peers.keys()
+        running_voters = [node_id for node_id, peer in self._quorum.peers.items() if node_id in list_voter_ids(peer)]
         leader_id = self._quorum.raft.leader_id
         assert leader_id == NO_LEADER or len(running_voters) <= 1, "an absent voter leads although others run"
         for peer in self._quorum.peers.values():
@@ -200,10 +222,11 @@ class History:
 
     async def _check_with_running_leader(self) -> None:
         assert await self._write(self._quorum.active) == ErrorCode.NONE
-        assert set(list_voter_ids(self._quorum.active)) == self._voters
         for peer in self._quorum.peers.values():
             state = peer.controller.state
             assert state.leader_id == self._quorum.raft.leader_id
+            assert state.committed == state.pending
+            assert state.stale_image is None
             assert state.epoch == self._quorum.raft.epoch
             registration = state.committed.registrations[state.node_id]
             assert registration.incarnation_id == state.incarnation_id, "U3: every running node has registered"
@@ -211,9 +234,10 @@ class History:
     def _check_images_hold_the_acknowledged_writes(self) -> None:
         states = [peer.controller.state for peer in self._quorum.peers.values()]
         for state in states:
-            assert state.committed == state.pending == states[0].committed
+            assert state.committed == states[0].committed
             written_ids = {node_id for node_id in state.committed.registrations if node_id > FIRST_WRITTEN_ID}
-            assert written_ids == self._acknowledged
+            # A write that got an error may have stayed in its leader's log.
+            assert written_ids >= self._acknowledged
 
     async def _step(self, action: Callable[[], Awaitable[None]]) -> None:
         """Perform an action, unless it finds no suitable node or its node is killed meanwhile."""
@@ -245,12 +269,24 @@ class History:
 
     async def _resign(self) -> None:
         leader = self._find_leader(fallback_id=self._draw_running_id())
-        leader.controller.hand_over()
+        if leader.controller.node_id not in self._quorum.raft.pauses:
+            leader.controller.hand_over()
 
     async def _kill(self) -> None:
         node_id = self._draw_running_id()
         await self._quorum.kill(node_id)
         self._killed.add(node_id)
+
+    async def _stop(self) -> None:
+        node_id = self._draw_id(self._quorum.peers.keys() - self._quorum.raft.pauses.keys())
+        await self._quorum.stop(node_id)
+        self._killed.add(node_id)
+
+    async def _pause(self) -> None:
+        self._quorum.raft.pause(self._draw_id(self._quorum.peers.keys() - self._quorum.raft.pauses.keys()))
+
+    async def _resume(self) -> None:
+        self._quorum.raft.resume(self._draw_id(self._quorum.raft.pauses))
 
     async def _start(self) -> None:
         node_id = self._draw_id(self._killed)
@@ -260,17 +296,14 @@ class History:
     async def _remove_voter(self) -> None:
         node_id = self._draw_running_id()
         leader = self._find_leader(fallback_id=node_id)
-        if node_id not in list_voter_ids(leader):
-            return
-        if await remove_voter(leader, node_id) == ErrorCode.NONE:
-            self._voters.remove(node_id)
+        if node_id in list_voter_ids(leader):
+            await remove_voter(leader, node_id)
 
     async def _add_voter(self) -> None:
         node_id = self._draw_running_id()
         leader = self._find_leader(fallback_id=node_id)
         directory_id = self._quorum.raft.directory_id(node_id, self._random)
-        if await add_voter(leader, voter_id=node_id, voter_directory_id=directory_id) == ErrorCode.NONE:
-            self._voters.add(node_id)
+        await add_voter(leader, voter_id=node_id, voter_directory_id=directory_id)
 
     async def _hold_commits(self) -> None:
         self._committers[self._draw_running_id()].hold()

@@ -129,7 +129,9 @@ async def test_client_follows_the_leader_changes_of_an_async_handle(make_mock_cl
 
 async def test_writes_are_rejected_when_the_majority_is_lost(make_mock_cluster: AsyncMakeMockCluster) -> None:
     """S4, U1: this holds for a write that awaits its commit, and for a later one."""
-    cluster = await make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", register=[f"{STALE_ID}=4.0"])
+    cluster = await make_mock_cluster(
+        nodes="3000=4.4,3001=4.4,3002=4.4", register=[f"{STALE_ID}=4.0"], controller_quorum_fetch_timeout_ms=20
+    )
     codes = []
 
     async def unregister_once() -> None:
@@ -144,6 +146,7 @@ async def test_writes_are_rejected_when_the_majority_is_lost(make_mock_cluster: 
         nursery.start_soon(unregister_once)
         await cluster._cluster.committer_of(3000).held()
         assert await cluster.kill(3001) == 3000
-        assert await cluster.kill(3002) == NO_LEADER
+        assert await cluster.kill(3002) == 3000
+    assert cluster.active_id == NO_LEADER
     await unregister_once()
     assert codes == [ErrorCode.NOT_CONTROLLER, ErrorCode.NOT_CONTROLLER]

@@ -1,9 +1,11 @@
-"""Tests ``kill``, ``stop`` and ``start`` on mock nodes. tests/interop has real brokers."""
+"""Tests ``kill``, ``stop``, ``pause``, ``resume`` and ``start`` on mock nodes. tests/interop has real brokers."""
 
 import pytest
 import trio
 
 from mockcontroller import running, running_cluster
+
+THREE_NODES = "1=4.4,2=4.4,3=4.4"
 
 
 def test_the_handle_of_a_single_mock_follows_its_restart():
@@ -21,9 +23,85 @@ def test_the_state_follows_the_log_after_the_last_node_is_killed():
         assert cluster.cluster.state.committed.end_offset == cluster.cluster.raft.high_watermark
 
 
-def test_only_a_real_broker_can_be_stopped():
-    with running(node_id=7) as mock, pytest.raises(ValueError, match=r"node 7 is not one of the real brokers \(none"):
-        mock.stop(7)
+def test_a_stopped_leader_has_a_successor_on_return_and_stays_registered():
+    with running_cluster(nodes=THREE_NODES) as cluster:
+        cluster.stop(1)
+        assert cluster.active_id == 2
+        assert list(cluster.nodes) == [2, 3]
+        assert list(cluster.registrations) == [1, 2, 3]
+        cluster.start(1)
+        assert list(cluster.nodes) == [2, 3, 1]
+
+
+def test_a_stopped_combined_node_is_fenced_on_return():
+    with running_cluster(nodes=THREE_NODES, broker_listen="127.0.0.1:0", topic="orders:3:3") as cluster:
+        cluster.stop(1)
+        image = cluster.cluster.state.committed
+        assert image.brokers[1].fenced
+        assert {partition.leader for partition in image.topics.find("orders").partitions.values()} == {2, 3}
+
+
+async def test_a_paused_combined_node_is_fenced_until_it_is_resumed(make_mock_cluster):
+    cluster = await make_mock_cluster(nodes=THREE_NODES, broker_listen="127.0.0.1:0", broker_session_timeout_ms=20)
+
+    async def wait_until_fenced(is_fenced):
+        while cluster.cluster.state.committed.brokers[2].fenced != is_fenced:
+            changed = trio.Event()
+            cluster.cluster.changes.call_at_next(changed.set)
+            await changed.wait()
+
+    with trio.fail_after(30):
+        await cluster.pause(2)
+        await wait_until_fenced(True)
+        await cluster.resume(2)
+        await wait_until_fenced(False)
+
+
+@pytest.mark.parametrize(
+    ("calls", "message"),
+    [
+        (["pause", "pause"], "node 1 is paused"),
+        (["pause", "elect"], "node 1 is paused, so it can't lead"),
+        (["resume"], "node 1 is not paused"),
+        (["pause", "start"], "node 1 runs"),
+        (["stop", "stop"], "node 1 does not run here"),
+        (["pause", "kill", "resume"], "node 1 does not run here"),
+        (["pause", "stop", "pause"], "node 1 does not run here"),
+    ],
+)
+def test_a_node_in_the_wrong_state_is_named(calls, message):
+    with running_cluster(nodes=THREE_NODES) as cluster:
+        for name in calls[:-1]:
+            getattr(cluster, name)(1)
+        with pytest.raises(ValueError, match=message):
+            getattr(cluster, calls[-1])(1)
+
+
+def test_a_reset_ends_a_pause():
+    with running_cluster(nodes=THREE_NODES) as cluster:
+        cluster.pause(1)
+        cluster.reset()
+        assert cluster.resign() == 2
+
+
+@pytest.mark.parametrize(("killed", "leader_id"), [("1", 2), ("2", 1), ("2,3", -1), ("1,2", -1)])
+def test_a_mock_that_starts_with_dead_voters_has_settled_when_it_is_ready(killed, leader_id):
+    with running_cluster(nodes=THREE_NODES, killed=killed) as cluster:
+        assert cluster.cluster.ready_facts["node_id"] == leader_id
+        assert {node.controller.state.leader_id for node in cluster.cluster.nodes.values()} == {leader_id}
+
+
+@pytest.mark.parametrize("action", ["kill", "pause"])
+def test_a_node_starts_although_the_leader_cannot_commit(action):
+    """The fetch timeout outlasts the test, so a start that waited for the leader's commit would hang."""
+    nodes = f"{THREE_NODES},4=4.4"
+    options = {"voters": "1,2,3", "broker_listen": "127.0.0.1:0", "controller_quorum_fetch_timeout_ms": 3_600_000}
+    with running_cluster(nodes=nodes, killed="4", **options) as cluster:
+        getattr(cluster, action)(2)
+        getattr(cluster, action)(3)
+        cluster.start(4)
+        assert cluster.active_id == 1
+        assert 4 in cluster.nodes
 
 
 def test_a_call_after_the_end_is_rejected():

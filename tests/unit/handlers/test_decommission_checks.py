@@ -15,6 +15,7 @@ from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import VotersRecord
 from kafkaproto.messages.voters_record import Voter
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.decisions.quorum.voter_changes import voters_batch
 from mockcontroller.state.committer import HeldCommitter
 from tests.unit.controller.harness import (
     MV_3_7,
@@ -99,7 +100,9 @@ async def test_d10_guard_uses_the_uncommitted_voter_set():
 
     async with running_controller(options, committer=committer) as peer, trio.open_nursery() as nursery:
         committer.hold()
-        nursery.start_soon(peer.controller.append, build_voters_batch(LEADER_ID, OTHER_STALE_ID))
+        leader, _ = peer.controller.state.live_voters()
+        voters = [leader, leader._replace(voter_id=OTHER_STALE_ID)]
+        nursery.start_soon(peer.controller.append, voters_batch(voters))
         await committer.held()
 
         assert await peer.unregister_controller(OTHER_STALE_ID) == ErrorCode.INVALID_REQUEST

@@ -87,10 +87,9 @@ async def test_leader_that_removes_itself_resigns_and_stays_registered(autojump_
     async with running_controller(DYNAMIC_QUORUM) as peer:
         state = peer.controller.state
 
-        # The node stays active for a moment, and the active controller cannot be unregistered.
+        # The controller takes itself for active for a moment, and the active controller cannot be unregistered.
         assert await remove_voter(peer, SELF) == ErrorCode.NONE
         assert await peer.unregister_controller(SELF) == ErrorCode.INVALID_REQUEST
-        assert state.is_active
 
         await trio.sleep(1)
 

@@ -37,6 +37,6 @@ def test_silent_and_excess_followers_are_forgotten(monkeypatch: pytest.MonkeyPat
     for replica_id in range(5):
         tracker.record_fetch(replica_id, FOLLOWER_DIRECTORY, end_offset=0, leader_end=0, now_ms=replica_id)
     # Only the three latest followers fit.
-    assert [follower.replica_id for follower in tracker.alive(now_ms=4)] == [2, 3, 4]
+    assert [follower.replica_id for follower in tracker.alive(now_ms=4, session_ms=300_000)] == [2, 3, 4]
     # By this time, the sessions of those that fetched at 2 ms and 3 ms have expired.
-    assert [follower.replica_id for follower in tracker.alive(now_ms=3 + followers.SESSION_MS)] == [4]
+    assert [follower.replica_id for follower in tracker.alive(now_ms=3 + 300_000, session_ms=300_000)] == [4]

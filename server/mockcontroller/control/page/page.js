@@ -61,9 +61,10 @@ function renderRealBroker({ id, address, status }) {
   return row(id, address, span("warning", `broker, ${status}`), nodeButton(id, "Kill"));
 }
 
-function renderNode({ id, address, runs }, state) {
+function renderNode({ id, address, runs, paused }, state) {
   const action = (text) => nodeButton(id, text);
-  if (!runs) return row(id, address, span("bad", "killed"), action("Start"));
+  if (!runs) return row(id, address, span("bad", "down"), action("Start"));
+  if (paused) return row(id, address, span("warning", "paused"), action("Resume"));
   const kill = state.nodes.length > 1 ? action("Kill") : "";
   if (id === state.active_id) return row(id, address, element("span", "leader", { title: `epoch ${state.epoch}` }), kill);
   return state.voters.includes(id) ? row(id, address, "follower", [kill, " ", action("Elect")]) : row(id, address, "observer", kill);
@@ -73,7 +74,7 @@ function renderController({ controllerId, features }, state) {
   const range = features.find(({ name }) => name === "metadata.version");
   const node = state.nodes.find(({ id }) => id === controllerId);
   const status = features.some(({ name }) => name === DECOMMISSION_MARKER) ? "decommissioned"
-    : node ? (node.runs ? "running" : "killed")
+    : node ? (node.runs ? "running" : "down")
       : state.voters.includes(controllerId) ? "external voter" : "not a voter";
   return row(controllerId, status, range ? `${formatLevel(range.minSupportedVersion)} to ${formatLevel(range.maxSupportedVersion)}` : "unknown");
 }

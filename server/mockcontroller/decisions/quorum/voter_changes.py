@@ -76,16 +76,11 @@ def check_voters_committed(node: NodeState) -> Rejection | None:
     return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters is not committed yet"
 
 
-def report_no_majority(node: NodeState, voters: Sequence[Voter]) -> Rejection | None:
-    """Reject a change to this voter set if no majority of the set is alive to commit it.
-
-    A real leader keeps trying until the client gives up, so the error is REQUEST_TIMED_OUT (7).
-    """
-    if node.raft.has_majority([voter.voter_id for voter in voters]):
-        return None
+def report_no_majority(voters: Sequence[Voter]) -> Rejection:
+    """Return the error of a change to this voter set that was written, but not committed in time."""
     return (
         ErrorCode.REQUEST_TIMED_OUT,
-        f"no majority of the voters {format_voters(voters)} would acknowledge the change",
+        f"no majority of the voters {format_voters(voters)} has acknowledged the change, which may still be committed",
     )
 
 

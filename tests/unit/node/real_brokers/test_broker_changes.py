@@ -51,8 +51,6 @@ def test_a_release_runs_its_measured_version_unless_it_names_a_patch():
         ("POST", "/coordinator", {"group": "billing"}),
         ("GET", "/in-sync", None),
         ("POST", "/roll", None),
-        ("POST", "/nodes/3000/pause", None),
-        ("POST", "/nodes/3000/resume", None),
         ("POST", "/nodes/3000/start", {"new_port": True}),
         ("POST", "/nodes/3000/start", {"properties": {"broker.rack": "a"}}),
     ],
