@@ -402,18 +402,17 @@ class Raft:
         self._handle_loss(member)
 
     def resume(self, node_id: int) -> None:
-        """Continue a paused member. If there is no leader, an election follows at once."""
+        """Continue a paused member. If no member leads, it stands for election, as after a start."""
         member = self._members[node_id]
         pause = self.pauses.pop(node_id)
         if pause.broker_endpoints is not None:
             self.broker_state.endpoints[node_id] = pause.broker_endpoints
         self.dead.discard(node_id)
         member.resume()
-        if self.leader_id == NO_LEADER:
-            member.follow(NO_LEADER, self.epoch)
-            member.start_election()
-        else:
+        if self.leader_id != NO_LEADER:
             self._announce_leader()
+        if self.leader is None:
+            member.start_election()
         self._handle_return(member)
 
     def settle(self) -> None:
