@@ -25,6 +25,7 @@ HUGE_PARTITION_COUNT = 1_000_000
 BROKER_COUNT = 30
 JOINING_BROKER_ID = 1
 LEAVING_BROKER_ID = BROKER_COUNT
+LEAVING_BROKER_EPOCH = LEAVING_BROKER_ID
 STALE_CONTROLLER_ID = 9990
 
 OFFSET_BEYOND_LOG_END = 2**40
@@ -68,7 +69,6 @@ def _measure_waits(mock, *, loading_ms):
     all_acls = messages.DescribeAclsRequest(
         **ANY_CODES, resource_name_filter=None, principal_filter=None, host_filter=None
     )
-    unregister_broker = messages.UnregisterBrokerRequest(broker_id=LEAVING_BROKER_ID)
     with mock.connect_to_broker() as client, mock.connect_to_controller() as controller_client:
         # Client.frame sends a request, and leaves the response undecoded.
         jobs = {
@@ -78,7 +78,7 @@ def _measure_waits(mock, *, loading_ms):
             "GET /state": lambda: mock.call_control_api("state"),
             "GET /upgrade": lambda: mock.call_control_api("upgrade"),
             "a fork": lambda: mock.call_control_api("fork", body=b"{}"),
-            "one broker leaving": lambda: client.frame(unregister_broker, version=0),
+            "one broker leaving": lambda: _leave_as_broker(controller_client),
             "a broker joining, which fences the others": lambda: _join_as_broker(controller_client),
             "GET /records": lambda: mock.call_control_api("records?type=RegisterBrokerRecord"),
         }
@@ -86,6 +86,16 @@ def _measure_waits(mock, *, loading_ms):
             title = f"longest wait during {name}"
             wait_ms = mock.measure_longest_wait_ms(job)
             yield _build_time_row(title, own_ms=wait_ms, baseline_ms=loading_ms, against="loading", case="wait")
+
+
+def _leave_as_broker(client):
+    """Fence a broker. UnregisterBroker would be rejected, since it may change only 10,000 partitions."""
+    heartbeat = messages.BrokerHeartbeatRequest(
+        broker_id=LEAVING_BROKER_ID, broker_epoch=LEAVING_BROKER_EPOCH, want_fence=True
+    )
+    response = client.send(heartbeat, version=1)
+    assert not response.error_code
+    assert response.is_fenced
 
 
 def _join_as_broker(client):

@@ -246,9 +246,14 @@ def _format_step(number: int, step: Step, message: Message, response: Response) 
 
 @contextmanager
 def running_pair(
-    scenario: Scenario, directory: Path, tally: Tally, *, session_ms: int = SESSION_TIMEOUT_S * 1000
+    scenario: Scenario,
+    directory: Path,
+    tally: Tally,
+    *,
+    session_ms: int = SESSION_TIMEOUT_S * 1000,
+    broker_listen: str | None = None,
 ) -> Iterator[Pair]:
-    """Start a real controller and a mock in the scenario's state."""
+    """Start a real controller and a mock in the scenario's state. ``broker_listen`` gives the mock a broker role."""
     minor_release, _, _patch = scenario.release.rpartition(".")
     with (
         RealController(
@@ -267,6 +272,7 @@ def running_pair(
             quorum=scenario.quorum,
             metadata_version=scenario.metadata_version,
             broker_session_timeout_ms=session_ms,
+            broker_listen=broker_listen,
         ) as mock_node,
     ):
         pair = Pair(scenario, real_node, mock_node, tally)

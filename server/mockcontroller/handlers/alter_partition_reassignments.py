@@ -9,6 +9,7 @@ A request with topics gets REQUEST_TIMED_OUT (7) unless its timeout is positive.
 4. INVALID_REPLICA_ASSIGNMENT (39) for no replicas, and for brokers that aren't registered, or are duplicated.
 5. INVALID_REPLICATION_FACTOR (38) if the number of replicas changes, unless the request allows that. Version 0 always
    allows it.
+6. UNKNOWN_SERVER_ERROR (-1) once the request has changed 10,000 partitions. Those changes are still written.
 
 New replicas are added first, and old ones leave once the new ones are in sync (kafka-behaviour § 12). A reassignment
 that only removes or reorders replicas completes at once.
@@ -36,6 +37,7 @@ from mockcontroller.decisions.partitions.change_builder import (
 )
 from mockcontroller.decisions.partitions.events import PartitionChanges, find_partition
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import build_timeout_response
@@ -74,20 +76,27 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
         error_message=None, allow_replication_factor_change=request.allow_replication_factor_change
     )
     records: list[Message] = []
+    has_excess = False
     for topic in request.topics:
         results = []
         for requested in topic.partitions:
             result = ReassignablePartitionResponse(partition_index=requested.partition_index, error_message=None)
             try:
                 record = build_record(topic.name, requested.partition_index, requested.replicas)
-                if record is not None:
-                    records.append(record)
             except ApiError as error:
                 result.error_code = int(error.code)
                 result.error_message = error.text
+            else:
+                if record is not None and len(records) < RECORDS_MAX:
+                    records.append(record)
+                elif record is not None:
+                    result.error_code, result.error_message = EXCESS_ITEM
+                    has_excess = True
             results.append(result)
         response.responses.append(ReassignableTopicResponse(name=topic.name, partitions=results))
 
+    if has_excess:
+        log_excess(context)
     if not records:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))

@@ -10,6 +10,9 @@ Errors of one user, in this order:
 
 A duplicate user gets the error of its first entry, or DUPLICATE_RESOURCE (92).
 
+If more than 10,000 users are valid, every user gets UNKNOWN_SERVER_ERROR (-1), and nothing is written. A real
+controller then also resigns, and the mock does not.
+
 The log stores only the keys that are derived from the salted password, never the salted password itself.
 """
 
@@ -29,8 +32,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.scram import HASHES, ITERATIONS, ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -62,6 +67,9 @@ def alter_user_scram_credentials(node: NodeState, context: RequestContext) -> Co
             result.error_code = int(error.code)
             result.error_message = error.text
 
+    if len(records) > RECORDS_MAX:
+        log_excess(context)
+        return ControllerResult.reject(error_response(node.schema_set, context.request, *EXCESS_ITEM))
     response = AlterUserScramCredentialsResponse(results=list(results.values()))
     if not records:
         return ControllerResult.nothing_to_write(response)

@@ -9,14 +9,22 @@ Errors of one topic, in this order:
 5. INVALID_REPLICA_ASSIGNMENT (39) for an assignment that does not match the number of new partitions or the topic's
    replication factor, or that names unusable brokers.
 6. INVALID_REPLICATION_FACTOR (38) without an assignment, if there are fewer brokers than the topic has replicas.
+7. UNKNOWN_SERVER_ERROR (-1) before release 4.4, if the request adds more than 10,000 partitions up to and including
+   this topic. The topic still gets those of its new partitions that are within the limit.
 
-If a topic passes the first two checks, the whole request can fail: with REQUEST_TIMED_OUT (7) if the timeout is not
-positive, or else with NOT_CONTROLLER (41) on an inactive node. New partitions are written in one batch.
+If a topic passes the first two checks, the whole request can fail, in this order:
+
+1. REQUEST_TIMED_OUT (7) if the timeout is not positive.
+2. NOT_CONTROLLER (41) on an inactive node.
+3. POLICY_VIOLATION (44) for more than 10,000 topics, and from release 4.4 on for more than 10,000 new partitions.
+
+New partitions are written in one batch.
 """
 
 from __future__ import annotations
 
 from collections import Counter
+from collections.abc import Sequence
 
 from kafkaproto.constants import AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
@@ -26,13 +34,18 @@ from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
 from kafkaproto.messages.create_partitions_response import CreatePartitionsTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
 from mockcontroller.decisions.results import ControllerResult
-from mockcontroller.exchange.api_error import ApiError
+from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
+
+_COUNTS_NEW_PARTITIONS_FIRST = "4.4"
+"""From this release on, a request that adds too many partitions fails as a whole. Kafka 4.3.2 has that check too."""
 
 
 @decides_itself(ApiKey.CREATE_PARTITIONS, left_out="mutation quotas")
@@ -42,50 +55,78 @@ def create_partitions(node: NodeState, context: RequestContext) -> ControllerRes
     assert isinstance(request, CreatePartitionsRequest)
     name_counts = Counter(topic.name for topic in request.topics)
     topics_by_name = {topic.name: topic for topic in request.topics}
+    rejections = {
+        name: _precheck_topic(node, context, name, is_duplicate=count > 1) for name, count in name_counts.items()
+    }
+    candidates = [topic for name, topic in topics_by_name.items() if rejections[name] is None]
+    request_rejection = _check_request(node, request.timeout_ms, candidates)
+    if request_rejection is not None:
+        results = [_build_result(topic.name, request_rejection) for topic in request.topics]
+        return ControllerResult.reject(CreatePartitionsResponse(results=results))
+
     placer = ReplicaPlacer(node)
-
-    results = []
     records: list[Message] = []
-    for topic in topics_by_name.values():
-        result = CreatePartitionsTopicResult(name=topic.name, error_message=None)
+    for topic in candidates:
+        room = RECORDS_MAX - len(records)
         try:
-            _check_topic(node, context, topic.name, is_duplicate=name_counts[topic.name] > 1)
-            if request.timeout_ms <= 0:
-                return ControllerResult.reject(_build_error_response(request, ErrorCode.REQUEST_TIMED_OUT))
-            if not node.is_active:
-                return ControllerResult.reject(_build_error_response(request, *node.not_controller()))
-            records += _build_partition_records(node, placer, topic)
+            records += _build_partition_records(node, placer, topic, at_most=room)
         except ApiError as error:
-            result.error_code = int(error.code)
-            result.error_message = error.text
-        results.append(result)
+            rejections[topic.name] = error.rejection
+            continue
+        if _count_new_partitions(node, topic) > room:
+            rejections[topic.name] = EXCESS_ITEM
+    if EXCESS_ITEM in rejections.values():
+        log_excess(context)
 
+    results = [_build_result(name, rejection) for name, rejection in rejections.items()]
     response = CreatePartitionsResponse(results=results)
     if not records or request.validate_only:
         return ControllerResult.nothing_to_write(response)
     return ControllerResult.writes(response, data_batch(node, *records))
 
 
-def _build_error_response(
-    request: CreatePartitionsRequest, code: ErrorCode, message: str | None = None
-) -> CreatePartitionsResponse:
-    results = [
-        CreatePartitionsTopicResult(name=topic.name, error_code=int(code), error_message=message)
-        for topic in request.topics
-    ]
-    return CreatePartitionsResponse(results=results)
+def _build_result(name: str, rejection: Rejection | None) -> CreatePartitionsTopicResult:
+    code, message = rejection or (ErrorCode.NONE, None)
+    return CreatePartitionsTopicResult(name=name, error_code=int(code), error_message=message)
 
 
-def _check_topic(node: NodeState, context: RequestContext, name: str, *, is_duplicate: bool) -> None:
-    """Raise ``ApiError`` if the topic is named twice, or if the client may not alter it."""
+def _precheck_topic(node: NodeState, context: RequestContext, name: str, *, is_duplicate: bool) -> Rejection | None:
+    """Return the error of a topic that is named twice, or that the client may not alter."""
     if is_duplicate:
-        raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate topic in the request")
+        return ErrorCode.INVALID_REQUEST, "duplicate topic in the request"
     if not node.permits(context, AclOperation.ALTER, AclPattern(AclResourceType.TOPIC, name)):
-        raise ApiError(ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not alter this topic")
+        return ErrorCode.TOPIC_AUTHORIZATION_FAILED, "the principal may not alter this topic"
+    return None
 
 
-def _build_partition_records(node: NodeState, placer: ReplicaPlacer, topic: CreatePartitionsTopic) -> list[Message]:
-    """Build the records of a topic's new partitions, or raise ``ApiError`` if they cannot be added."""
+def _check_request(node: NodeState, timeout_ms: int, candidates: Sequence[CreatePartitionsTopic]) -> Rejection | None:
+    """Return the error that fails every topic of the request. There is none unless a topic has passed the precheck."""
+    if not candidates:
+        return None
+    if timeout_ms <= 0:
+        return ErrorCode.REQUEST_TIMED_OUT, None
+    if not node.is_active:
+        return node.not_controller()
+    if len(candidates) > RECORDS_MAX:
+        return ErrorCode.POLICY_VIOLATION, f"one request may name at most {RECORDS_MAX} topics"
+    new_partition_count = sum(_count_new_partitions(node, topic) for topic in candidates)
+    if new_partition_count > RECORDS_MAX and is_since(node.config.release, _COUNTS_NEW_PARTITIONS_FIRST):
+        return ErrorCode.POLICY_VIOLATION, f"one request may add at most {RECORDS_MAX} partitions"
+    return None
+
+
+def _count_new_partitions(node: NodeState, topic: CreatePartitionsTopic) -> int:
+    """Return the number of partitions that a topic would gain, which is 0 for an unknown topic or too low a count."""
+    topic_id = node.pending.topics.id_of(topic.name)
+    if topic_id is None:
+        return 0
+    return max(0, topic.count - len(node.pending.topics.partitions(topic_id)))
+
+
+def _build_partition_records(
+    node: NodeState, placer: ReplicaPlacer, topic: CreatePartitionsTopic, *, at_most: int
+) -> list[Message]:
+    """Build the records of a topic's first ``at_most`` new partitions, or raise ``ApiError`` if it can get none."""
     topic_id = node.pending.topics.id_of(topic.name)
     if topic_id is None:
         raise ApiError(ErrorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -98,7 +139,9 @@ def _build_partition_records(node: NodeState, placer: ReplicaPlacer, topic: Crea
 
     replication_factor = len(partitions[0].replicas)
     if topic.assignments is None:
-        assignments = placer.place(first=current_count, partitions=added_count, replicas=replication_factor)
+        assignments = placer.place(
+            first=current_count, partitions=min(added_count, at_most), replicas=replication_factor
+        )
     else:
         assignments = [assignment.broker_ids for assignment in topic.assignments]
         if len(assignments) != added_count:
@@ -109,4 +152,4 @@ def _build_partition_records(node: NodeState, placer: ReplicaPlacer, topic: Crea
             if len(broker_ids) != replication_factor:
                 message = f"partition {index}: the others have {replication_factor} replicas"
                 raise ApiError(ErrorCode.INVALID_REPLICA_ASSIGNMENT, message)
-    return list(placer.records(topic_id, current_count, assignments))
+    return list(placer.records(topic_id, current_count, assignments[:at_most]))

@@ -16,8 +16,11 @@ Errors of one topic, in this order:
 9. Without an assignment, INVALID_REPLICATION_FACTOR (38) or INVALID_PARTITIONS (37) for a count below 1. Then
    INVALID_REPLICATION_FACTOR (38) for more replicas than brokers, or if all brokers are fenced.
 
-Valid topics are written in one batch: TopicRecord, ConfigRecords, PartitionRecords. A count of -1 selects
-num.partitions or default.replication.factor. From version 5 on the response lists the topic's configs by name.
+Valid topics are written in one batch: TopicRecord, ConfigRecords, ClearElrRecord, PartitionRecords. If that batch would
+have more than 10,000 records, the whole request gets POLICY_VIOLATION (44), also with ``validate_only``.
+
+A count of -1 selects num.partitions or default.replication.factor. From version 5 on the response lists the topic's
+configs by name.
 """
 
 from __future__ import annotations
@@ -42,6 +45,7 @@ from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.configs.changes import build_clear_elr_records
 from mockcontroller.decisions.configs.value_checks import check_values
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
+from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
@@ -97,6 +101,8 @@ def create_topics(node: NodeState, context: RequestContext) -> ControllerResult:
             results.append(_build_error_result(topic.name, *error.rejection))
             continue
         records += _build_records(node, placer, topic.name, new_topic)
+        if len(records) > RECORDS_MAX:
+            return ControllerResult.reject(_build_error_response(request, TOO_MANY_RECORDS))
         results.append(_build_success_result(node, context, topic.name, new_topic, defaults))
 
     batches = (data_batch(node, *records),) if records and not request.validate_only else ()

@@ -5,6 +5,8 @@ Errors of one topic:
 * INVALID_REQUEST (42) if it has neither a name nor an id, or has both, or is a duplicate.
 * TOPIC_AUTHORIZATION_FAILED (29) without DELETE on the topic or on CLUSTER.
 * UNKNOWN_TOPIC_OR_PARTITION (3) for an unknown name, and UNKNOWN_TOPIC_ID (100) for an unknown id.
+* UNKNOWN_SERVER_ERROR (-1) once the request has deleted 10,000 topics. Kafka takes the topics in the order of a hash
+  table, and the mock in that of the request.
 
 Errors of the whole request:
 
@@ -29,6 +31,7 @@ from kafkaproto.messages.delete_topics_response import DeletableTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.requests import RequestContext
@@ -61,16 +64,23 @@ def delete_topics(node: NodeState, context: RequestContext) -> ControllerResult:
     if valid_references and request.timeout_ms <= 0:
         return ControllerResult.reject(_build_error_response(references, (ErrorCode.REQUEST_TIMED_OUT, None)))
 
-    records = []
+    records: list[RemoveTopicRecord] = []
+    has_excess = False
     for reference in valid_references:
         result = _resolve_topic(node, context, reference, may_delete_any=may_delete_any)
-        results.append(result)
         if result.error_code == ErrorCode.NONE:
-            records.append(RemoveTopicRecord(topic_id=result.topic_id))
+            if len(records) < RECORDS_MAX:
+                records.append(RemoveTopicRecord(topic_id=result.topic_id))
+            else:
+                result = _build_error_result(TopicReference(result.name, result.topic_id), EXCESS_ITEM)
+                has_excess = True
+        results.append(result)
 
     not_controller_response = _build_error_response(references, node.not_controller())
     if records and not node.is_active:
         return ControllerResult.reject(not_controller_response)
+    if has_excess:
+        log_excess(context)
     batches = (data_batch(node, *records),) if records else ()
     response = DeleteTopicsResponse(responses=results)
     return ControllerResult(response, batches, waits=bool(records), lost=not_controller_response)

@@ -1,7 +1,8 @@
 """ElectLeaders, key 43, versions 0–2, both listeners. KIP-183, KIP-460.
 
-The whole request gets REQUEST_TIMED_OUT (7) unless its timeout is positive, and INVALID_REQUEST (42) for an unknown
-election type. Errors of one partition, in this order:
+The whole request gets REQUEST_TIMED_OUT (7) unless its timeout is positive, INVALID_REQUEST (42) for an unknown
+election type, and POLICY_VIOLATION (44) if it would change more than 10,000 leaders. Errors of one partition, in this
+order:
 
 1. UNKNOWN_TOPIC_OR_PARTITION (3).
 2. ELECTION_NOT_NEEDED (84) if the preferred replica leads, or for an unclean election if there is a leader.
@@ -26,9 +27,10 @@ from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.bulk_changes import write_batches
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionChanges, find_partition
+from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS, exceeds_record_limit
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.api_error import ApiError
-from mockcontroller.exchange.errors import build_timeout_response
+from mockcontroller.exchange.errors import build_timeout_response, error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -53,7 +55,6 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     request = context.request.body
     assert isinstance(request, ElectLeadersRequest)
     # An empty list requests no election and cannot time out, whereas null requests all elections.
-    requests_all_partitions = request.topic_partitions is None
     if request.timeout_ms <= 0 and request.topic_partitions != []:
         return ControllerResult.reject(build_timeout_response(node.schema_set, context.request))
     if request.election_type not in range(len(ELECTIONS)):
@@ -61,6 +62,39 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
 
     election = ELECTIONS[request.election_type]
     requested = _list_requested_partitions(node, request)
+    requests_all_partitions = request.topic_partitions is None
+
+    def decide(_: NodeState, is_too_large: bool) -> ControllerResult | DeferredResult:
+        if is_too_large:
+            return ControllerResult.reject(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
+        return _run_elections(node, election, requested, omits_unneeded=requests_all_partitions)
+
+    if _count_partitions(requested) > RECORDS_MAX:
+        return DeferredResult(lambda: exceeds_record_limit(_iter_record_counts(node, election, requested)), decide)
+    return decide(node, is_too_large=False)
+
+
+def _count_partitions(requested: list[_RequestedTopic]) -> int:
+    return sum(len(topic.partitions) for topic in requested)
+
+
+def _iter_record_counts(node: NodeState, election: Election, requested: list[_RequestedTopic]) -> Iterator[int]:
+    """Yield 1 for each requested partition whose leader would change, and 0 for each other."""
+    changes = PartitionChanges(node)
+    for topic in requested:
+        for index in topic.partitions:
+            try:
+                _elect_leader(node, changes, election, topic.name, index)
+            except ApiError:
+                yield 0
+            else:
+                yield 1
+
+
+def _run_elections(
+    node: NodeState, election: Election, requested: list[_RequestedTopic], *, omits_unneeded: bool
+) -> ControllerResult | DeferredResult:
+    """Elect the leaders. With ``omits_unneeded``, the response lacks the partitions that need no election."""
     topic_results = [ReplicaElectionResult(topic=topic.name) for topic in requested]
     response = ElectLeadersResponse(replica_election_results=topic_results)
     remaining = _iter_elections(requested, topic_results)
@@ -80,13 +114,12 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
             except ApiError as error:
                 result.error_code = int(error.code)
                 result.error_message = error.text
-            is_omitted = requests_all_partitions and result.error_code == ErrorCode.ELECTION_NOT_NEEDED
+            is_omitted = omits_unneeded and result.error_code == ErrorCode.ELECTION_NOT_NEEDED
             if not is_omitted:
                 topic_result.partition_result.append(result)
         return records
 
-    partition_count = sum(len(topic.partitions) for topic in requested)
-    if partition_count > BATCH_SIZE:
+    if _count_partitions(requested) > BATCH_SIZE:
         # Other requests are served between the batches. The response is complete after the last batch.
         return DeferredResult(lambda: write_batches(node, build_batch), lambda *_: ControllerResult(response))
 

@@ -5,6 +5,7 @@ Errors, in this order:
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. NOT_CONTROLLER (41) if the node is not active.
 3. BROKER_ID_NOT_REGISTERED (102).
+4. POLICY_VIOLATION (44) if 10,000 partitions or more would change, since the unregistration is one more record.
 
 A live broker can be unregistered, and does not register again by itself. It stays a replica of its partitions, but
 other replicas take over their leadership. A successful response has an empty error message.
@@ -12,14 +13,18 @@ other replicas take over their leadership. A successful response has an empty er
 
 from __future__ import annotations
 
+from itertools import chain
+
 from kafkaproto.constants import AclOperation
 from kafkaproto.messages import UnregisterBrokerRecord, UnregisterBrokerRequest, UnregisterBrokerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.partitions.bulk_changes import decide_after
+from mockcontroller.decisions.partitions.bulk_changes import decide_after, iter_change_counts
 from mockcontroller.decisions.partitions.events import PartitionEvent, handle_broker_fenced
+from mockcontroller.decisions.record_limit import TOO_MANY_RECORDS, exceeds_record_limit
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
+from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
@@ -37,8 +42,18 @@ def unregister_broker(node: NodeState, context: RequestContext) -> ControllerRes
             return None
         return PartitionEvent.leaving(request.broker_id)
 
-    # If the broker has many partitions, most of their changes are committed in batches before it is unregistered.
-    return decide_after(node, find_event, decide=lambda: _unregister(node, request))
+    def decide(_: NodeState, is_too_large: bool) -> ControllerResult | DeferredResult:
+        if is_too_large:
+            return ControllerResult.reject(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
+        # Most of the partition changes are committed in batches before the broker is unregistered.
+        return decide_after(node, find_event, decide=lambda: _unregister(node, request))
+
+    event = find_event()
+    if event is None or not event.is_large(node):
+        return _unregister(node, request)
+    # The last record is the unregistration itself.
+    record_counts = chain(iter_change_counts(node, event), [1])
+    return DeferredResult(lambda: exceeds_record_limit(record_counts), decide)
 
 
 def _unregister(node: NodeState, request: UnregisterBrokerRequest) -> ControllerResult:

@@ -14,7 +14,7 @@ These are the checks of one resource, in the order that was measured on real 4.4
 9. INVALID_CONFIG (40) for invalid values of a topic, a group or a subscription. A topic's values are checked one by one
    and then together. For a subscription, an unknown config or an interval out of range gets INVALID_REQUEST (42).
 10. BROKER_ID_NOT_REGISTERED (102) or UNKNOWN_TOPIC_OR_PARTITION (3) for a broker or topic that doesn't exist.
-11. POLICY_VIOLATION (44) for the whole request, if it would write more than 10,000 records.
+11. POLICY_VIOLATION (44) for the whole request, if it would write more than 10,000 records, ClearElrRecords included.
 
 With ``--config-validation``, the values of brokers are checked as well, and only values that change are checked.
 """
@@ -159,12 +159,13 @@ def decide(
             rejections[index] = error.rejection
         else:
             records += resource_records
-    if len(records) > RECORDS_MAX:
+    clear_elr_records = build_clear_elr_records(node, records)
+    if len(records) + len(clear_elr_records) > RECORDS_MAX:
         return Decision([TOO_MANY_RECORDS] * len(resources))
 
     batches: tuple[PendingBatch, ...] = ()
     if records and not validate_only:
-        batches = (PendingBatch.data(*records, *build_clear_elr_records(node, records)),)
+        batches = (PendingBatch.data(*records, *clear_elr_records),)
     merged_types = {resource.type for resource in resources if is_known_type(node, resource)}
     if loggers is not None:
         # ``loggers`` handles each occurrence of a logger resource separately.

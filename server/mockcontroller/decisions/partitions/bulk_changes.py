@@ -16,7 +16,7 @@ from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages.base import Message
 from mockcontroller.decisions.broker_records import FENCED, data_batch, fencing_record
-from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionEvent, TopicPartitionState
+from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionChanges, PartitionEvent, TopicPartitionState
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NotLeaderError
@@ -64,6 +64,19 @@ async def apply_in_batches(node: NodeState, find_event: Callable[[], PartitionEv
         return event.build_records(node, affected)
 
     await write_batches(node, build_batch)
+
+
+def iter_change_counts(node: NodeState, event: PartitionEvent) -> Iterator[int]:
+    """Yield 1 for each partition that the event would change, and 0 for each other. Nothing is written."""
+    changes = PartitionChanges(node, gone=event.gone, back=event.back)
+    for topic_id, index in _iter_partition_keys(list(node.pending.topics.all())):
+        # The topic may have been deleted while this generator was suspended.
+        partition = node.pending.topics.partitions(topic_id).get(index)
+        if partition is None or not event.concerns(partition):
+            yield 0
+        else:
+            state = TopicPartitionState(topic_id, partition)
+            yield len(changes.build_records([state], crashed=event.crashed, election=event.election))
 
 
 def _iter_partition_keys(topics: Sequence[Topic]) -> Iterator[tuple[uuid.UUID, int]]:
