@@ -1,7 +1,8 @@
 """``real-kafka`` runs the nodes and tools of Apache Kafka without an installation of Kafka.
 
-A node joins the quorum of the given controller, which may be a mock or a real one. It prints exactly one line on
-stdout, when it is ready. A tool keeps its own standard streams and exit code.
+A node joins the quorum of the given controller, which may be a mock or a real one. A controller that is given none
+starts a quorum of its own. A node prints exactly one line on stdout, when it is ready. A tool keeps its own standard
+streams and exit code.
 """
 
 from __future__ import annotations
@@ -32,6 +33,8 @@ NODES = ("broker", "controller")
 """The roles that a node can have. Any other name in that position is taken as a tool."""
 
 _DEFAULT_NODE_IDS = {"broker": 1, "controller": 3001}
+_FIRST_CONTROLLER_ID = 3000
+"""The default id of a controller that starts a quorum, so that another controller can join with its default id."""
 
 _DROPPED_PROPERTY = re.compile(
     r".*\.class(\.name)?|(kafka\.)?metrics?\.reporters|security\.providers|remote\.log\.storage\.system\.enable"
@@ -46,12 +49,17 @@ _DESCRIPTION = """\
 Runs a real broker, a real controller or one of Kafka's own tools, of the release that is named.
 Its jars are fetched once by Maven and kept. Java 17 or later is needed.
 
+  real-kafka 4.4.0 controller --port 9093
   real-kafka 4.4.0 broker --bootstrap-controller 127.0.0.1:9093
   real-kafka 4.4.0 kafka-cluster list-endpoints --bootstrap-controller 127.0.0.1:9093
 
-A node joins the quorum of that controller, mock or real, and listens on 127.0.0.1. When a broker is
-unfenced, or a controller registered, one line of JSON is printed on stdout, and nothing else ever is:
-  {"event": "ready", "role": "broker", "node_id": 1, "bootstrap_server": "127.0.0.1:40123", "log": "..."}
+A node joins the quorum of --bootstrap-controller, mock or real, and listens on 127.0.0.1. Without that
+option, a controller starts a quorum of its own, or resumes the one that it started in --data-dir.
+When a broker is unfenced, or a controller registered, one line of JSON is printed on stdout, and nothing
+else ever is:
+  {"event": "ready", "role": "broker", "node_id": 1, "bootstrap_server": "127.0.0.1:40123",
+   "bootstrap_controller": "127.0.0.1:9093", "cluster_id": "...", "config": "...", "log": "..."}
+"bootstrap_server" is the node's own address, and "config" the path of its server.properties.
 It ends on SIGTERM or SIGINT. Exit codes: 0 ended by a signal; 1 it could not start, or ended by itself;
 2 invalid options.
 """
@@ -66,16 +74,28 @@ def build_parser() -> argparse.ArgumentParser:
         metavar="broker|controller|TOOL",
         help="what to run; everything after the name of a tool is for the tool",
     )
-    parser.add_argument("--bootstrap-controller", "-C", metavar="HOST:PORT,...", help="controllers to join")
+    parser.add_argument(
+        "--bootstrap-controller",
+        "-C",
+        metavar="HOST:PORT,...",
+        help="controllers to join; required for a broker; default: a controller starts a quorum of its own",
+    )
     add_expect_cluster_id(parser)
     parser.add_argument(
         "--node-id",
         metavar="ID",
         type=int,
         default=None,
-        help="default: that of --data-dir or --config, else 1 for a broker and 3001 for a controller",
+        help="default: that of --data-dir or --config, else 1 for a broker, 3000 for a controller that starts a "
+        "quorum, and 3001 for one that joins",
     )
-    parser.add_argument("--port", metavar="PORT", type=int, default=0, help="port to listen on; default: any free one")
+    parser.add_argument(
+        "--port",
+        metavar="PORT",
+        type=int,
+        default=0,
+        help="port to listen on; default: that of a resumed quorum, else any free one",
+    )
     parser.add_argument(
         "--data-dir",
         metavar="DIR",
@@ -145,18 +165,30 @@ def _run_tool(version: str, name: str, arguments: Sequence[str]) -> int:
 def _build_node(parser: argparse.ArgumentParser, options: argparse.Namespace) -> JoiningNode:
     from kafkaproto.config.static import read_properties
     from kafkaproto.kraft.binaries.distribution import parse_version
+    from mockcontroller.real_kafka.own_quorum import FirstController
     from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 
     # Reject an invalid version before any file is read or any controller is contacted.
     parse_version(options.version)
     if options.role not in NODES:
         parser.error(f"{options.role}: the name of a tool comes right after the version, and its options after that")
-    if options.bootstrap_controller is None:
-        parser.error("--bootstrap-controller must be given: the controllers that --config names are not used")
+    if options.bootstrap_controller is None and options.role == "broker":
+        parser.error(
+            "--bootstrap-controller must be given for a broker: the controllers that --config names are not used"
+        )
 
     file_properties = {} if options.config is None else read_properties(options.config)
     properties = {name: value for name, value in file_properties.items() if not _DROPPED_PROPERTY.fullmatch(name)}
     node_id = _choose_node_id(options, file_properties)
+    if options.bootstrap_controller is None:
+        return FirstController(
+            options.version,
+            node_id,
+            properties=properties,
+            data_dirs=options.data_dir,
+            port=options.port,
+            expect_cluster_id=options.expect_cluster_id,
+        )
     quorum = find_quorum(options.bootstrap_controller, expect_cluster_id=options.expect_cluster_id)
     return JoiningNode(
         options.version,
@@ -187,6 +219,8 @@ def _choose_node_id(options: argparse.Namespace, file_properties: Mapping[str, s
     configured_id = ServerProperties(ResolvedProperties(file_properties)).node_id
     if configured_id is not None:
         return configured_id
+    if options.bootstrap_controller is None:
+        return _FIRST_CONTROLLER_ID
     return _DEFAULT_NODE_IDS[options.role]
 
 
@@ -209,6 +243,9 @@ def _run(node: JoiningNode) -> int:
                 "role": node.role,
                 "node_id": node.node_id,
                 "bootstrap_server": node.bootstrap,
+                "bootstrap_controller": node.bootstrap if node.role == "controller" else str(node.quorum.active),
+                "cluster_id": node.cluster_id,
+                "config": str(node.config_file),
                 "log": str(node.log_file),
             }
             print_line(json.dumps(ready))

@@ -101,6 +101,7 @@ class RealNode:
         self._owns_directory = folder is None
         self.folder = Path(tempfile.mkdtemp(prefix=f"kafka-{self.role}-{node_id}-")) if folder is None else folder
         self.data_folder = self.folder / "data"
+        self.config_file = self.folder / "server.properties"
         self.log_file = self.folder / "node.log"
         self._process: subprocess.Popen[bytes] | None = None
         self._launch_time = 0.0
@@ -176,8 +177,8 @@ class RealNode:
         self._write_properties()
 
     def _write_properties(self) -> None:
-        config = self.folder / "server.properties"
-        config.write_text("".join(f"{join_key_value(key, value)}\n" for key, value in self.properties().items()))
+        lines = (f"{join_key_value(key, value)}\n" for key, value in self.properties().items())
+        self.config_file.write_text("".join(lines))
 
     def format(self) -> None:
         """Write server.properties, and format a new data directory."""
@@ -187,9 +188,8 @@ class RealNode:
 
     def format_data(self) -> None:
         """Let the real storage tool format the data directory."""
-        config = str(self.folder / "server.properties")
         result = self.tools.storage(
-            "format", f"--cluster-id={self.cluster_id}", "--config", config, *self.format_options()
+            "format", f"--cluster-id={self.cluster_id}", "--config", str(self.config_file), *self.format_options()
         )
         if result.returncode:
             raise NodeFailedError(
@@ -201,7 +201,7 @@ class RealNode:
         env = java_environment()
         command = self.tools.command(
             main_class("kafka-server-start", self.version),
-            str(self.folder / "server.properties"),
+            str(self.config_file),
             heap_mb=self.heap_mb,
             log_level="info",
             log_times=True,

@@ -45,7 +45,7 @@ _MIN_RESPONSE_BYTES = LENGTH_BYTES + 4
 _DEFAULT_REPLICATION_FACTOR = 3
 _HEARTBEATS_PER_SESSION = 4
 """Several heartbeats fit into a session, so that a late one does not fence the broker."""
-_FIRST_RELEASE_WITH_DYNAMIC_QUORUM = (3, 9)
+FIRST_RELEASE_WITH_DYNAMIC_QUORUM = (3, 9)
 _FIRST_VERSION_WITH_ENDPOINT_TYPE = 1
 """The version of DescribeCluster from which it can list controllers."""
 
@@ -240,7 +240,7 @@ class JoiningNode(RealNode):
                 f"--node-id {node_id}: a voter of the quorum has this id. Start mock-controller with a --node-id that "
                 "no node of the cluster has"
             )
-        if not quorum.is_static and parse_version(version) < _FIRST_RELEASE_WITH_DYNAMIC_QUORUM:
+        if not quorum.is_static and parse_version(version) < FIRST_RELEASE_WITH_DYNAMIC_QUORUM:
             raise ValueError(
                 f"Kafka {version} can join only a static quorum; start mock-controller with --quorum static"
             )

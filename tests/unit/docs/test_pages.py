@@ -27,6 +27,7 @@ TESTED_ELSEWHERE = {
     "docs/guides/testing/setups.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/real-brokers.md": "interop/test_other_languages.py",
     "docs/guides/testing/broker-faults.md": "interop/test_real_brokers_option.py",
+    "docs/guides/testing/confirming.md": "interop/test_own_quorum.py",
     "docs/guides/testing/delivery.md": "interop/test_delivery.py",
     "docs/guides/testing/input-and-frameworks.md": "interop/test_delivery.py",
     "docs/guides/testing/java.md": "interop/test_other_languages.py",
