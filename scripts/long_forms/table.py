@@ -80,6 +80,15 @@ FORMS = (
         duration="over 100 minutes on busy cores",
     ),
     Form(
+        name="quorum-test",
+        area="mock",
+        summary="the same random failures and voter changes on a real quorum and on the mock",
+        command="python -m tests.differential.quorum_histories --count {COUNT} --seed={KAFKAPROTO_SEED}",
+        defaults={"COUNT": "30"},
+        needs=(LINUX, *KAFKA),
+        duration="half an hour on busy cores",
+    ),
+    Form(
         name="histories",
         area="mock",
         summary="random histories of nodes, brokers and partitions, far more than in the tests",

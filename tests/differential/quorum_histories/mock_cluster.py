@@ -1,0 +1,42 @@
+"""The mock's cluster."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from mockcontroller import MockCluster, running_cluster
+from tests.differential.quorum_histories.cluster import HOST
+from tests.differential.quorum_histories.steps import BROKER_ID, CONTROLLER_IDS, Fault
+from tests.interop.real_kafka import CLUSTER_ID
+from tests.releases import NEWEST_RELEASE
+
+
+class SimulatedCluster:
+    """Implements `Cluster`. The mock has no node that is only a broker, so the broker is a combined observer."""
+
+    def __init__(self, mock: MockCluster, fetch_timeout_ms: int) -> None:
+        self._mock = mock
+        self.fetch_timeout_s = fetch_timeout_ms / 1000
+        nodes = mock.nodes
+        addresses = {node_id: nodes[node_id].bootstrap for node_id in CONTROLLER_IDS}
+        addresses[BROKER_ID] = nodes[BROKER_ID].bootstrap_server
+        self.ports = {node_id: int(address.rpartition(":")[2]) for node_id, address in addresses.items()}
+        self.advertised_ports = self.ports
+        self.kill, self.stop, self.start = mock.kill, mock.stop, mock.start
+        self.pause, self.resume, self.elect = mock.pause, mock.resume, mock.elect
+
+    def inject(self, fault: Fault, node_id: int) -> None:
+        self._mock.fault(fault.value, node=node_id)
+
+
+@contextmanager
+def running_mock(fetch_timeout_ms: int) -> Iterator[SimulatedCluster]:
+    with running_cluster(
+        nodes=[f"{node_id}={NEWEST_RELEASE}/vanilla" for node_id in (*CONTROLLER_IDS, BROKER_ID)],
+        voters=CONTROLLER_IDS,
+        cluster_id=CLUSTER_ID,
+        broker_listen=f"{HOST}:0",
+        controller_quorum_fetch_timeout_ms=fetch_timeout_ms,
+    ) as mock:
+        yield SimulatedCluster(mock, fetch_timeout_ms)
