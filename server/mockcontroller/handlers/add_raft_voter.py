@@ -15,8 +15,8 @@ The leader then sends ApiVersions to the new voter, which can lead to further er
 
 9. REQUEST_TIMED_OUT (7) if the new voter does not respond in time.
 10. INVALID_REQUEST (42) if the new voter does not support the finalized kraft.version.
-11. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the request's timeout.
-    The change stays in the log.
+11. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the fetch timeout. The
+    change stays in the log.
 
 A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
 sets AckWhenCommitted to false.
@@ -35,7 +35,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.results import ControllerResult, DeferredResult, TimeLimit
+from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
@@ -106,9 +106,7 @@ def _add_voter(
         batches=(changes.voters_batch(voters),),
         waits=request.ack_when_committed,
         lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
-        time_limit=TimeLimit(
-            max(0, request.timeout_ms) / 1000, _build_error_response(*changes.report_no_majority(voters))
-        ),
+        time_limit=changes.build_time_limit(node, voters, _build_error_response),
     )
 
 

@@ -24,7 +24,7 @@ from kafkaproto.messages import RemoveRaftVoterRequest, RemoveRaftVoterResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.quorum import voter_changes as changes
-from mockcontroller.decisions.results import ControllerResult, TimeLimit
+from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
@@ -55,13 +55,11 @@ def remove_raft_voter(node: NodeState, context: RequestContext) -> ControllerRes
         reason = f"the voters are {changes.format_voters(voters)}, and none has these ids"
         return _reject_voter(request.voter_id, reason)
 
-    # Kafka waits for controller.quorum.request.timeout.ms, which has the same default.
-    time_limit = TimeLimit(node.config.fetch_timeout_s, _build_error_response(*changes.report_no_majority(remaining)))
     return ControllerResult(
         RemoveRaftVoterResponse(error_message=None),
         batches=(changes.voters_batch(remaining),),
         lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
-        time_limit=time_limit,
+        time_limit=changes.build_time_limit(node, remaining, _build_error_response),
     )
 
 

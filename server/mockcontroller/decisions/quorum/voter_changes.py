@@ -7,15 +7,16 @@ REQUEST_TIMED_OUT (7).
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 from kafkaproto.kraft.metadata.bootstrap import voters_record
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages.add_raft_voter_request import Listener as AddListener
-from kafkaproto.messages.base import ZERO_UUID
+from kafkaproto.messages.base import ZERO_UUID, Message
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.decisions.results import TimeLimit
 from mockcontroller.state.node import NodeState
 
 Rejection = tuple[ErrorCode, str]
@@ -76,12 +77,15 @@ def check_voters_committed(node: NodeState) -> Rejection | None:
     return ErrorCode.REQUEST_TIMED_OUT, "an earlier change of the voters is not committed yet"
 
 
-def report_no_majority(voters: Sequence[Voter]) -> Rejection:
-    """Return the error of a change to this voter set that was written, but not committed in time."""
-    return (
-        ErrorCode.REQUEST_TIMED_OUT,
-        f"no majority of the voters {format_voters(voters)} has acknowledged the change, which may still be committed",
-    )
+def build_time_limit(
+    node: NodeState, voters: Sequence[Voter], build_response: Callable[[ErrorCode, str], Message]
+) -> TimeLimit:
+    """Return the limit for the commit of a change to this voter set.
+
+    Kafka waits for controller.quorum.request.timeout.ms, which has the same default as the fetch timeout.
+    """
+    message = f"no majority of the voters {format_voters(voters)} has acknowledged the change, which may still commit"
+    return TimeLimit(node.config.fetch_timeout_s, build_response(ErrorCode.REQUEST_TIMED_OUT, message))
 
 
 def find_first_error(*refusals: Rejection | None) -> Rejection | None:
