@@ -128,14 +128,13 @@ class FaultActions:
     async def _respond_with_error(self, fault: Fault, context: RequestContext, code: ErrorCode, message: str) -> Reply:
         """Fail the items that the fault selects, or else the whole request."""
         request = context.request
-        proxied = context.client.proxied
-        needs_broker = proxied and needs_broker_response(request.api_key, code)
+        needs_broker = needs_broker_response(request.api_key, code)
         pattern = fault["item"]
         if pattern is None and needs_broker:
             pattern = _EVERY_ITEM
         if pattern is not None:
             schema_set = self._controller.schema_set
-            errors = ItemErrors(schema_set, request, pattern, code, message, fault.find_topic, proxied=proxied)
+            errors = ItemErrors(schema_set, request, pattern, code, message, fault.find_topic)
             if errors.results:
                 reply = await self._respond(replace(context, request=errors.remainder))
                 return replace(reply, body=errors.merge(reply.body))
@@ -197,9 +196,7 @@ class FaultActions:
 
     def _reject(self, context: RequestContext, code: ErrorCode, message: str = _DEFAULT_ERROR_MESSAGE) -> Reply:
         request = context.request
-        builder = InjectedErrorBuilder(
-            self._controller.schema_set, request, code, message, proxied=context.client.proxied
-        )
+        builder = InjectedErrorBuilder(self._controller.schema_set, request, code, message)
         # Every client can read version 0, which KIP-511 prescribes for a request of an unsupported version.
         version = 0 if context.unsupported_version else request.api_version
         return Reply(builder.build(), version)
@@ -215,9 +212,5 @@ def _report_missing_error(fault: Fault, context: RequestContext) -> None:
         f"the {context.api_name} v{context.request.api_version} request names no item that can carry {fault['error']}, "
         "so the client did not get the error; select another request with item or where"
     )
-    if context.client.proxied:
-        logger.error("%s: %s", fault, reason)
-        fault.fail(reason)
-    else:
-        # The mock's own listeners skip no request, so a failure here would stop a trial of a correct admin client.
-        logger.warning("%s: %s", fault, reason)
+    logger.error("%s: %s", fault, reason)
+    fault.fail(reason)

@@ -9,13 +9,29 @@ applies to the Envelope instead.
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from kafkaproto.messages import EnvelopeResponse
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller.decisions.results import ForwardedRequest
 from mockcontroller.exchange.requests import FaultyResponse, Reply
+from mockcontroller.faults.failures import attribute_failure
+
+if TYPE_CHECKING:
+    from mockcontroller.faults.actions import FaultActions
+    from mockcontroller.faults.fault import Fault
 
 
-def wrap_response(forwarded: ForwardedRequest, inner: Reply, version: int) -> Reply:
+async def apply_inside_envelope(
+    actions: FaultActions, fault: Fault, forwarded: ForwardedRequest, version: int
+) -> Reply:
+    """Apply the fault to the forwarded request, and return the response to its Envelope, which has that version."""
+    inner = await actions.apply(fault, forwarded.context)
+    with attribute_failure(fault):
+        return _wrap_response(forwarded, inner, version)
+
+
+def _wrap_response(forwarded: ForwardedRequest, inner: Reply, version: int) -> Reply:
     """Return the Envelope response that carries ``inner``.
 
     A ``drop`` closes the broker's connection. That connection is never muted: the broker throttles the client itself.

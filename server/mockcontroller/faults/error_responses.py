@@ -25,21 +25,13 @@ _UNCOPIED_FIELDS = _UNKNOWN_NUMBERS | {"Configs"}
 
 
 class InjectedErrorBuilder(ErrorResponseBuilder):
-    """Builds a response that has an injected error.
+    """Builds a response that has an injected error. As in Kafka, a topic's or partition's is only in its result."""
 
-    For a ``proxied`` broker, the response has Kafka's form: the error of a topic or partition is only in that item's
-    result. The mock's own listeners set only the outermost error code and set no field to null, so that any error can
-    reject any request, even one that names no item.
-    """
-
-    def __init__(
-        self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str, *, proxied: bool
-    ) -> None:
+    def __init__(self, schema_set: SchemaSet, request: Request, code: ErrorCode, message: str) -> None:
         super().__init__(schema_set, request, code, message)
-        self._proxied = proxied
         values = VALUES_BESIDE_ERROR.get(request.api_key, {})
         self._null_fields = {name for name, value in values.items() if value is None}
-        self._is_item_error = proxied and is_item_error(request.api_key, code)
+        self._is_item_error = is_item_error(request.api_key, code)
 
     def fill(self, result: NamedStruct, *, requested: NamedStruct | None) -> None:
         """Put the code at the level where the client acts on it."""
@@ -58,7 +50,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
 
         # Kafka repeats some errors of the whole request in each item.
         is_top_level_code = isinstance(result.struct, Message) and ERROR_CODE in field_names
-        if self._proxied and is_top_level_code and is_repeated_per_item(self.request.api_key, self.code):
+        if is_top_level_code and is_repeated_per_item(self.request.api_key, self.code):
             self.fill_items(result, requested=requested)
 
     def is_delivered(self, result: Struct, struct_name: str) -> bool:
@@ -92,7 +84,7 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
                 setattr(result, field.attribute, -1)
             elif field.type is Primitive.RECORDS:
                 setattr(result, field.attribute, b"")
-            elif self._proxied and field.name in self._null_fields and self.version in field.nullable:
+            elif field.name in self._null_fields and self.version in field.nullable:
                 setattr(result, field.attribute, None)
             elif isinstance(value, Struct) and (child := self.schema.struct_of(field)) is not None:
                 self._mark_unknown_values(value, child.name)
@@ -112,8 +104,8 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
 
 
 def can_deliver_error(schema_set: SchemaSet, request: Request, code: ErrorCode) -> bool:
-    """Whether a proxied request names anything that can have this error. A request for all topics names no topic."""
-    builder = InjectedErrorBuilder(schema_set, request, code, "", proxied=True)
+    """Whether a request names anything that can have this error. A request for all topics names no topic."""
+    builder = InjectedErrorBuilder(schema_set, request, code, "")
     response = builder.build()
     return builder.is_delivered(response, response.NAME)
 

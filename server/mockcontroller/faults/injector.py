@@ -15,7 +15,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.received import ReceivedRequest
 from mockcontroller.exchange.requests import Reply, RequestContext
 from mockcontroller.faults.actions import FaultActions, Quorum, Responder
-from mockcontroller.faults.envelopes import wrap_response
+from mockcontroller.faults.envelopes import apply_inside_envelope
 from mockcontroller.faults.error_responses import can_deliver_error
 from mockcontroller.faults.failures import attribute_failure
 from mockcontroller.faults.registry import Layer
@@ -27,7 +27,6 @@ from mockcontroller.options.api_names import is_forwarded
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
     from mockcontroller.controller.controller import Controller
-    from mockcontroller.decisions.results import ForwardedRequest
     from mockcontroller.faults.fault import Fault
     from mockcontroller.faults.registry import FaultRegistry
 
@@ -57,29 +56,28 @@ class FaultInjector:
 
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Pass the request to the controller, unless it triggers a fault."""
-        request = self._describe(context)
+        request = ReceivedRequest.of(context.request, context.client, self._controller.node_id)
         context = self._apply_lag(request, context)
         responder = self._hide_write(request)
 
         # A fault may match the request itself or, in an Envelope, the request that it carries.
-        forwarded = None
-        if self._envelope_reader is not None:
-            forwarded = find_forwarded(self._envelope_reader.state, context)
+        reader = self._envelope_reader
+        forwarded = None if reader is None else find_forwarded(reader.state, context)
         route = self._find_route(context)
-        layers = [Layer(request, route, partial(self._can_apply, context))]
-        if forwarded is not None:
+        layers = [build_layer(self._controller, context, route)]
+        if reader is not None and forwarded is not None:
             # Only a request that a proxied broker forwards has already passed a proxy, where faults apply too.
             inner_route = Route.FORWARDED if route is Route.INTERNAL else Route.DIRECT
-            layers.append(Layer(self._describe(forwarded.context), inner_route))
+            layers.append(build_layer(reader, forwarded.context, inner_route))
 
         trigger = self._faults.find_trigger(layers)
         if trigger is None:
             return responder.answer(context)
         fault, matched_request = trigger
-        _record_hit(fault, matched_request)
-        if forwarded is None or matched_request is request:
+        record_hit(fault, matched_request)
+        if reader is None or forwarded is None or matched_request is layers[0].request:
             return FaultActions(responder, self._quorum).apply(fault, context)
-        return self._apply_inside_envelope(fault, context, forwarded)
+        return apply_inside_envelope(FaultActions(reader, self._quorum), fault, forwarded, context.request.api_version)
 
     def _apply_lag(self, request: ReceivedRequest, context: RequestContext) -> RequestContext:
         """Return the context with the oldest metadata that a fault gives this request, or unchanged if none does."""
@@ -115,7 +113,7 @@ class FaultInjector:
         for fault in self._faults.list_due_stale_reads(request):
             if fault.replica is None:
                 fault.replica = DelayedReplica(self._quorum, fault["stale_read"])
-            responder = HidingResponder(responder, fault, partial(_record_hit, fault, request))
+            responder = HidingResponder(responder, fault, partial(record_hit, fault, request))
         return responder
 
     def _find_route(self, context: RequestContext) -> Route:
@@ -125,29 +123,22 @@ class FaultInjector:
             return Route.INTERNAL
         return Route.DIRECT
 
-    def _can_apply(self, context: RequestContext, fault: Fault) -> bool:
-        """Whether the fault's action is possible on this request.
 
-        At a proxy, an error fault skips requests whose response cannot carry the error. At the mock's own listeners it
-        always triggers, so that ``nth`` counts the requests as a trial of an admin client has numbered them.
-        """
-        if not context.client.proxied or fault["error"] is None:
+def build_layer(responder: Responder, context: RequestContext, route: Route) -> Layer:
+    """Describe a request for the faults. An error skips a request whose response has no place for it."""
+
+    def can_apply(fault: Fault) -> bool:
+        if fault["error"] is None:
             return True
-        can_deliver = can_deliver_error(self._controller.schema_set, context.request, ErrorCode[fault["error"]])
+        can_deliver = can_deliver_error(responder.schema_set, context.request, ErrorCode[fault["error"]])
         if not can_deliver and fault.warning is None:
             fault.warning = f"one {context.api_name} request named no item that can carry {fault['error']}"
         return can_deliver
 
-    def _describe(self, context: RequestContext) -> ReceivedRequest:
-        return ReceivedRequest.of(context.request, context.client, self._controller.node_id)
-
-    async def _apply_inside_envelope(self, fault: Fault, context: RequestContext, forwarded: ForwardedRequest) -> Reply:
-        assert self._envelope_reader is not None
-        inner = await FaultActions(self._envelope_reader, self._quorum).apply(fault, forwarded.context)
-        with attribute_failure(fault):
-            return wrap_response(forwarded, inner, context.request.api_version)
+    return Layer(ReceivedRequest.of(context.request, context.client, responder.node_id), route, can_apply)
 
 
-def _record_hit(fault: Fault, request: ReceivedRequest) -> None:
+def record_hit(fault: Fault, request: ReceivedRequest) -> None:
+    """Count and log that the request has triggered the fault."""
     fault.hit()
     logger.info("%s: %s v%d triggers a fault: %s", request.peer, request.api, request.api_version, fault)

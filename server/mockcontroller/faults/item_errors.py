@@ -48,7 +48,7 @@ class ItemErrors:
     ``pattern`` selects the items, and ``find_topic`` supplies the names of topics that the request gives by id.
 
     There are no results if the response has no error per item, or if no item matches. The caller then fails
-    the whole request. ``proxied`` says that a real broker handles the remainder.
+    the whole request.
     """
 
     def __init__(
@@ -59,8 +59,6 @@ class ItemErrors:
         code: ErrorCode,
         message: str,
         find_topic: TopicLookup = find_no_topic,
-        *,
-        proxied: bool = False,
     ) -> None:
         self._codec = codec
         self._request = request
@@ -68,7 +66,6 @@ class ItemErrors:
         self._request_form: _JsonObject = codec.to_json(request.body, self._version)
         self._code = code
         self._message = message
-        self._proxied = proxied
         self.results: list[_FailedResult] = []
         self.remainder = request
         self._nothing_remains = False
@@ -100,7 +97,7 @@ class ItemErrors:
         """Return the results in the error response to a request that has only this item."""
         empty_arrays: _JsonObject = {name: [] for name, _ in _list_arrays(self._request_form)}
         request = self._build_request({**self._request_form, **empty_arrays, batch_name: [item]})
-        builder = InjectedErrorBuilder(self._codec, request, self._code, self._message, proxied=self._proxied)
+        builder = InjectedErrorBuilder(self._codec, request, self._code, self._message)
         response_form = self._codec.to_json(builder.build(per_item=True), self._version)
         results = []
         for array_name, forms in _list_arrays(response_form):
@@ -108,9 +105,7 @@ class ItemErrors:
         return results
 
     def _set_remainder(self, form: _JsonObject) -> None:
-        self.remainder = self._build_request(form)
-        if self._proxied:
-            self.remainder = adapt_remainder(self._request, self.remainder)
+        self.remainder = adapt_remainder(self._request, self._build_request(form))
         self._nothing_remains = not any(items for _, items in _list_arrays(form))
 
     def _build_request(self, form: _JsonObject) -> Request:

@@ -1,4 +1,4 @@
-"""Adapts the remainder of a request, without the items that a fault failed, before a real broker gets it."""
+"""Adapts the remainder of a request, without the items that a fault failed, before it is handled."""
 
 from __future__ import annotations
 

@@ -18,6 +18,6 @@ def build_request(key, version, **values):
     return CODEC.decode_request(CODEC.encode_request(body, version))
 
 
-def build_error_response(request, error, *, proxied=True):
-    """Build the response with the named error, for a proxied broker or else for the mock's own listeners."""
-    return InjectedErrorBuilder(CODEC, request, ErrorCode[error], message="text", proxied=proxied).build()
+def build_error_response(request, error):
+    """Build the response with the named error."""
+    return InjectedErrorBuilder(CODEC, request, ErrorCode[error], message="text").build()

@@ -99,12 +99,8 @@ async def test_proxy_names_no_leader_where_kafka_names_none(mock, api, version, 
     assert endpoints == []
 
 
-async def test_mock_broker_names_the_leader_of_failed_items(mock):
-    mock.fault("Fetch", error=NOT_LEADER, item="t")
+@pytest.mark.parametrize("selector", ["", "item=t"])
+async def test_mock_broker_names_the_leader_of_failed_partitions(mock, selector):
+    mock.fault(f"Fetch error={NOT_LEADER} {selector}")
     results, endpoints = await send(mock, "Fetch", version=16, proxied=False)
     assert_leader_is_named(mock, results, endpoints)
-
-
-async def test_mock_broker_still_fails_a_whole_fetch_without_results(mock):
-    mock.fault("Fetch", error=NOT_LEADER)
-    assert await send(mock, "Fetch", version=16, proxied=False) == ([], [])

@@ -1,4 +1,4 @@
-"""Where an injected error goes in its response, at a proxied broker and at the mock's own listeners.
+"""Where an injected error goes in its response.
 
 `build_request` names two topics: the first with the partitions 0 and 1, the second with partition 0.
 """
@@ -6,13 +6,12 @@
 import pytest
 
 from kafkaproto import SchemaSet, messages
+from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller import arunning_cluster
-from mockcontroller.exchange.errors import ErrorResponseBuilder
+from mockcontroller import arunning_cluster, running
 from mockcontroller.faults.error_responses import can_deliver_error
-from mockcontroller.options.api_versions import list_api_versions
+from tests.unit.broker_role.requests import send
 from tests.unit.faults.batched_requests import build_error_response, build_request
 from tests.unit.faults.raw_exchange import exchange
 
@@ -58,21 +57,26 @@ def locate_errors(json_value, path=""):
         (ApiKey.SHARE_FETCH, 1, "INVALID_RECORD_STATE", {"responses.partitions.acknowledgeErrorCode"}),
     ],
 )
-def test_a_proxied_error_is_where_clients_act_on_it(key, version, error, paths):
+def test_an_error_is_where_clients_act_on_it(key, version, error, paths):
     response = build_error_response(build_request(key, version), error)
     assert locate_errors(CODEC.to_json(response, version)) == paths
 
 
-@pytest.mark.parametrize("error", ["NOT_LEADER_OR_FOLLOWER", "INVALID_RECORD_STATE", "UNKNOWN_MEMBER_ID"])
-def test_the_mocks_listeners_have_the_error_in_the_outermost_error_field(error):
-    facts = release_facts(RELEASES[-1])
-    apis = {**list_api_versions(facts), **list_api_versions(facts, listener="broker")}
-    for key, (lowest, highest) in apis.items():
-        for version in range(lowest, highest + 1):
-            request = build_request(key, version)
-            plain = CODEC.to_json(ErrorResponseBuilder(CODEC, request, ErrorCode[error], None).build(), version)
-            injected = CODEC.to_json(build_error_response(request, error, proxied=False), version)
-            assert locate_errors(plain) <= locate_errors(injected), f"{ApiKey(key).name} v{version}"
+@pytest.mark.parametrize("address", ["bootstrap", "bootstrap_server"])
+def test_an_injected_partition_error_is_where_the_mocks_own_rejection_is(address):
+    with running(broker_listen="127.0.0.1:0", topic="t") as mock:
+
+        def reassign(replicas):
+            topics = [{"name": "t", "partitions": [{"replicas": replicas}]}]
+            response = send(
+                getattr(mock, address), "AlterPartitionReassignments", version=0, topics=topics, timeout_ms=1000
+            )
+            return response.error_code, response.responses[0].partitions[0].error_code
+
+        rejected = reassign([99])
+        mock.fault("AlterPartitionReassignments error=INVALID_REPLICA_ASSIGNMENT")
+
+        assert reassign([3000]) == rejected == (ErrorCode.NONE, ErrorCode.INVALID_REPLICA_ASSIGNMENT)
 
 
 def test_a_fetch_has_one_result_for_each_requested_partition_and_none_for_forgotten_ones():
@@ -89,11 +93,18 @@ def test_a_partition_error_is_at_the_group_if_the_request_names_no_partition():
     assert locate_errors(CODEC.to_json(response, version=9)) == {"groups.errorCode"}
 
 
-async def test_an_error_without_a_place_is_only_a_warning_at_the_mocks_listeners(caplog):
-    async with arunning_cluster(nodes="3000=4.4", broker_listen="127.0.0.1:0") as cluster:
-        cluster.fault("Metadata error=LEADER_NOT_AVAILABLE")
-        await exchange(cluster, messages.MetadataRequest(topics=None), version=12)
-    assert "names no item that can carry LEADER_NOT_AVAILABLE" in caplog.text
+async def test_a_topic_error_waits_for_a_request_that_names_a_topic():
+    async with arunning_cluster(nodes="3000=4.4", broker_listen="127.0.0.1:0", topic="t") as cluster:
+        fault = cluster.fault("Metadata error=LEADER_NOT_AVAILABLE")
+
+        async def read_metadata(topics):
+            frame = await exchange(cluster, messages.MetadataRequest(topics=topics), version=12)
+            response = CODEC.decode_response(frame, ApiKey.METADATA, version=12).body
+            return [broker.node_id for broker in response.brokers], [topic.error_code for topic in response.topics]
+
+        assert await read_metadata(None) == ([3000], [ErrorCode.NONE])
+        assert "named no item that can carry LEADER_NOT_AVAILABLE" in fault.warning
+        assert await read_metadata([MetadataRequestTopic(name="t")]) == ([3000], [ErrorCode.LEADER_NOT_AVAILABLE])
 
 
 def test_failed_partition_has_unknown_offsets_and_empty_records():

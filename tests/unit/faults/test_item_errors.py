@@ -75,12 +75,12 @@ async def test_failing_the_only_topic_leaves_no_cursor_to_others(cluster):
     assert response.next_cursor is None
 
 
-async def test_an_injected_error_leaves_quota_and_credential_results_empty(cluster):
+async def test_an_injected_error_gives_null_quotas_and_is_repeated_for_each_user(cluster):
     cluster.fault("error=CLUSTER_AUTHORIZATION_FAILED times=2")
     quotas = await send_request(cluster, "DescribeClientQuotas", version=1, components=[], strict=False)
     credentials = await send_request(cluster, "DescribeUserScramCredentials", version=0, users=[{"name": "alice"}])
-    assert quotas.entries == []
-    assert credentials.results == []
+    assert quotas.entries is None
+    assert [result.error_code for result in credentials.results] == [ErrorCode.CLUSTER_AUTHORIZATION_FAILED]
 
 
 def test_item_without_an_error_is_rejected():

@@ -15,9 +15,7 @@ CODEC = SchemaSet.bundled()
 def test_failing_one_topic_of_a_group_keeps_the_results_of_the_others():
     pattern = {"groupId": "a0", "topics": [{"name": "a1"}]}
     code = ErrorCode.TOPIC_AUTHORIZATION_FAILED
-    errors = ItemErrors(
-        CODEC, build_request(ApiKey.OFFSET_FETCH, version=9), pattern, code, message="text", proxied=True
-    )
+    errors = ItemErrors(CODEC, build_request(ApiKey.OFFSET_FETCH, version=9), pattern, code, message="text")
     # A response with another error stands in for the broker's response to the remaining topics.
     handled = build_error_response(errors.remainder, "UNSTABLE_OFFSET_COMMIT")
     group, _ = errors.merge(handled).groups
@@ -29,7 +27,7 @@ def test_a_failed_share_partition_stays_in_the_session_without_its_acknowledgeme
     request = build_request(ApiKey.SHARE_FETCH, version=1, max_records=500)
     pattern = {"partitions": [{"partitionIndex": 1}]}
     code = ErrorCode.NOT_LEADER_OR_FOLLOWER
-    errors = ItemErrors(CODEC, request, pattern, code, message="text", proxied=True)
+    errors = ItemErrors(CODEC, request, pattern, code, message="text")
     forwarded = errors.remainder.body
     intact_partition, failed_partition = forwarded.topics[0].partitions
     assert len(intact_partition.acknowledgement_batches) == 2
@@ -42,7 +40,7 @@ def test_injected_error_replaces_the_brokers_result_for_a_share_partition():
     request = build_request(ApiKey.SHARE_FETCH, version=1, max_records=500)
     pattern = {"partitions": [{"partitionIndex": 1}]}
     code = ErrorCode.NOT_LEADER_OR_FOLLOWER
-    errors = ItemErrors(CODEC, request, pattern, code, message="text", proxied=True)
+    errors = ItemErrors(CODEC, request, pattern, code, message="text")
     # A response with another error stands in for the broker's.
     merged = errors.merge(build_error_response(errors.remainder, "CORRUPT_MESSAGE"))
     results = [(result.error_code, result.acknowledge_error_code) for result in merged.responses[0].partitions]

@@ -21,6 +21,7 @@ from kafkaproto.protocol.frames import Request
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
+from mockcontroller.failure_points.admin.case_faults import build_fault
 from mockcontroller.failure_points.admin.client_runs import ClientRun, ClientRunner
 from mockcontroller.failure_points.admin.cluster_state import wait_until_idle
 from mockcontroller.failure_points.admin.judge import Judge
@@ -43,11 +44,11 @@ from mockcontroller.failure_points.process.client_under_test import AsyncLibrary
 from mockcontroller.failure_points.report.case_runs import CaseRuns
 from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report, Result
-from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.failure_points.process.client_under_test import AnyCluster, ClientUnderTest
+    from mockcontroller.faults.fault import Fault
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.node.plan import Plan
 
@@ -226,7 +227,7 @@ class _Trial:
 
     async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, list[Fault]]:
         """Run the client with the faults of a case, and then remove the faults. Return the run and the faults."""
-        faults = [Fault(injection.words) for injection in case]
+        faults = [build_fault(injection) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
         run = await self._runner.run(cluster)

@@ -353,6 +353,8 @@ def describe_result(one: Result) -> str:
     sentence = describe_outcome(one)
     if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
         sentence += ", or changed nothing"
+    if one.outcome is Outcome.NOT_MET and one.delivery is None and any("error" in part.words for part in one.case):
+        sentence += ", or named no item that can carry the error"
     if one.offline:
         return f"{sentence}, but {OFFLINE_MEANING}: {format_list(one.offline, MAX_SHOWN_ITEMS)}"
     if any(injection.fault == NO_FAULT for injection in one.case):
