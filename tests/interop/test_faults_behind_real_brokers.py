@@ -1,4 +1,4 @@
-"""Injects faults into the CreateTopics requests that a real broker forwards to the mock, and observes the client."""
+"""Injects faults into the requests that a real broker forwards to the mock, and observes the client."""
 
 import json
 from typing import NamedTuple
@@ -9,6 +9,8 @@ from confluent_kafka.admin import AdminClient, NewTopic
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.releases import NEWEST
+from tests.unit.broker_role.requests import send
+from tests.unit.faults import forwarding_outcomes
 
 pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
@@ -66,3 +68,18 @@ def test_each_fault_action_has_the_expected_outcome_at_the_client(make_mock_cont
         assert fault.hits == 1, action
     assert outcomes == OUTCOMES
     assert create_topic(admin, "last") is None, "the broker must still forward requests after the last fault"
+
+
+def test_a_real_broker_has_the_outcomes_that_the_mock_broker_is_tested_for(make_mock_controller, newest_kafka):
+    specs = dict(enumerate(forwarding_outcomes.OUTCOMES, start=9000))
+    mock = make_mock_controller(real_brokers=1, register=[f"{controller_id}=4.0" for controller_id in specs])
+    outcomes = {}
+    for controller_id, spec in specs.items():
+        mock.fault(spec)
+        try:
+            response = send(mock.bootstrap_server, "UnregisterController", version=0, controller_id=controller_id)
+            error = response.error_code
+        except ConnectionError:
+            error = None
+        outcomes[spec] = forwarding_outcomes.Outcome(error, forwarding_outcomes.is_unregistered(mock, controller_id))
+    assert outcomes == forwarding_outcomes.OUTCOMES

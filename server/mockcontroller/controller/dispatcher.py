@@ -13,11 +13,12 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable
 from copy import copy
+from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.controller.forwarding import is_not_leader_response, send_to_leader
+from mockcontroller.controller.forwarding import InterceptedRequest, is_not_leader_response, send_to_leader
 from mockcontroller.controller.promise import Promise
 from mockcontroller.decisions.results import (
     ControllerResult,
@@ -85,6 +86,9 @@ class RequestDispatcher:
 
         If the caller passes a ``promise``, no new promise is created.
         """
+        if type(context) is InterceptedRequest:
+            return self._run_interception(context, promise or Promise())
+
         # The common case avoids the call, because this runs for every request.
         state = self._state
         if context.stale_image is not None or state.stale_image is not None:
@@ -120,6 +124,18 @@ class RequestDispatcher:
             return self._apply_result(result, context, promise, needs_leader)
         except Exception as error:
             return self._report_crash(context, error)
+
+    def _run_interception(self, request: InterceptedRequest, promise: Promise[Reply]) -> Promise[Reply]:
+        """Let the faults handle a forwarded request, in a task that ends with this node."""
+
+        async def handle() -> None:
+            try:
+                promise.set_result(await request.handle())
+            except Exception as error:
+                promise.fail(error)
+
+        self._queue.start_soon(handle)
+        return promise
 
     def _build_state(self, context: RequestContext) -> NodeState:
         """Return the node's state as this request sees it, with the stale image of the request or of the node."""
@@ -190,12 +206,14 @@ class RequestDispatcher:
         """Handle the request here if this node is active, and otherwise send it to the active controller."""
 
         def wrap(reply: Reply) -> Reply:
-            if isinstance(reply, FaultyResponse):
-                # The connection closes, so there is no response to wrap.
-                return reply
-            return Reply(forwarded.wrap(reply.body, reply.version), reply.version, reply.records)
+            if not isinstance(reply, FaultyResponse):
+                return Reply(forwarded.wrap(reply.body, reply.version), reply.version, reply.records)
+            # If the connection closes, there is no response to wrap.
+            return reply if reply.reason else replace(reply, body=forwarded.wrap(reply.body, reply.version))
 
-        local_response = self.answer(forwarded.context) if self._state.is_active else None
+        # A real combined node sends an Envelope to itself too, so a fault can hit that.
+        is_local = self._state.is_active and self._state.raft.broker_state.intercept_forwarding is None
+        local_response = self.answer(forwarded.context) if is_local else None
         if isinstance(local_response, Promise) and local_response.settled:
             local_response = local_response.result
         if isinstance(local_response, Reply) and not is_not_leader_response(local_response):
@@ -205,14 +223,10 @@ class RequestDispatcher:
             promise.set_result(self._report_crash(forwarded.context, error))
 
         async def wait_for_response() -> None:
-            """Wait for the local write, if any, and send the request to the leader if this node is not active."""
+            """Wait for the local write, if any, and send the request to the leader unless that settles it."""
+            local_write = partial(self._queue.wait, local_response) if isinstance(local_response, Promise) else None
             try:
-                if isinstance(local_response, Promise):
-                    reply = await self._queue.wait(local_response)
-                    if not is_not_leader_response(reply):
-                        promise.set_result(wrap(reply))
-                        return
-                reply = await send_to_leader(self._state, forwarded.context)
+                reply = await send_to_leader(self._state, forwarded.context, first_attempt=local_write)
                 promise.set_result(wrap(reply))
             except Exception as error:
                 promise.run_guarded(partial(respond_to_crash, error))

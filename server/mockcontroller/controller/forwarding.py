@@ -3,11 +3,15 @@
 from __future__ import annotations
 
 import ipaddress
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
+from dataclasses import dataclass
+from functools import partial
 from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages import DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
@@ -21,11 +25,22 @@ if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
 
 TIMEOUT_S = 60.0
-"""How long a broker retries, whatever the request's own timeout."""
+"""How long a broker starts new attempts, whatever the request's own timeout."""
 RETRY_S = 0.05
 """The pause between two attempts."""
-ANSWER_TIMEOUT_S = 30.0
-"""How long one attempt waits for the response of a remote leader."""
+ATTEMPT_TIMEOUT_S = 30.0
+"""How long one attempt waits for the leader's response: the default of controller.socket.timeout.ms."""
+
+
+@dataclass(slots=True, eq=False, kw_only=True)
+class InterceptedRequest(RequestContext):
+    """A forwarded request that a local leader passes to ``handle``, since a fault may hit it.
+
+    ``handle`` runs in a task of the leader, as that of a connection would. So it ends when the leader does, and goes
+    on when the broker stops waiting.
+    """
+
+    handle: Callable[[], Awaitable[Reply]]
 
 
 def is_not_leader_response(reply: Reply) -> bool:
@@ -33,23 +48,34 @@ def is_not_leader_response(reply: Reply) -> bool:
     return ErrorCode.NOT_CONTROLLER in errors_of(reply.body)
 
 
-async def send_to_leader(node: NodeState, context: RequestContext, *, is_internal: bool = False) -> Reply:
-    """Send the request to the active controller, retrying across leader changes, and return the response.
+async def send_to_leader(
+    node: NodeState,
+    context: RequestContext,
+    *,
+    is_internal: bool = False,
+    first_attempt: Callable[[], Awaitable[Reply]] | None = None,
+) -> Reply:
+    """Send the request to the active controller, and return the response for the client.
 
-    The response is REQUEST_TIMED_OUT (7) if there is no active controller for a minute. If the active controller
-    lacks the version of the request, the response closes the client's connection, as in Kafka. A local leader
-    accepts any version of the mock's own requests (``is_internal``), since ``--api-versions`` limits only clients.
+    Like a real broker, this retries after NOT_CONTROLLER, a lost connection, or an attempt that takes too long. After
+    a minute, the response is REQUEST_TIMED_OUT (7). If the active controller lacks the version of the request, the
+    response closes the client's connection, as in Kafka.
+
+    A local leader accepts any version of the mock's own requests (``is_internal``), since ``--api-versions`` limits
+    only clients. ``first_attempt`` waits for the response if the caller has already sent the request.
     """
-    with trio.move_on_after(TIMEOUT_S):
-        while True:
-            reply = await _send_once(node, context, is_internal=is_internal)
+    now = trio.current_time()
+    deadline = now + TIMEOUT_S
+    while now < deadline:
+        # The leader may stop meanwhile, or a fault may close the connection to it.
+        with trio.CancelScope(deadline=now + ATTEMPT_TIMEOUT_S), suppress(trio.ClosedResourceError):
+            reply = await (first_attempt() if first_attempt else _send_once(node, context, is_internal=is_internal))
             if reply is not None and not is_not_leader_response(reply):
                 return reply
-            await trio.sleep(RETRY_S)
-
-    message = "there was no active controller for a minute"
-    body = error_response(node.schema_set, context.request, ErrorCode.REQUEST_TIMED_OUT, message)
-    return Reply(body, context.request.api_version)
+        first_attempt = None
+        await trio.sleep(RETRY_S)
+        now = trio.current_time()
+    return _build_error(node, context, ErrorCode.REQUEST_TIMED_OUT, "no active controller responded for a minute")
 
 
 async def _send_once(node: NodeState, context: RequestContext, *, is_internal: bool) -> Reply | None:
@@ -60,15 +86,13 @@ async def _send_once(node: NodeState, context: RequestContext, *, is_internal: b
 
     lowest, highest = leader.api_versions.get(context.request.api_key, EMPTY_VERSION_RANGE)
     if not is_internal and not lowest <= context.request.api_version <= highest:
-        return _build_disconnection(node, context)
+        return _reject_version(node, context)
 
-    # The leader may stop meanwhile.
-    with suppress(trio.ClosedResourceError):
-        response = leader.answer(context)
-        if isinstance(response, Reply):
-            return response
-        return await response
-    return None
+    intercept = node.raft.broker_state.intercept_forwarding
+    if intercept is not None:
+        context = InterceptedRequest(context.request, context.client, handle=partial(intercept, node, leader, context))
+    response = leader.answer(context)
+    return response if isinstance(response, Reply) else await response
 
 
 async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Reply | None:
@@ -78,32 +102,12 @@ async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Re
         return None
 
     host, port = address
-    response = await node.ask(host, port, ANSWER_TIMEOUT_S, _build_envelope(node, context), EnvelopeResponse)
-    if response is None:
-        return None
-
-    if response.error_code == ErrorCode.UNSUPPORTED_VERSION:
-        return _build_disconnection(node, context)
-
-    request = context.request
-    if response.response_data is None:
-        code = ErrorCode(response.error_code)
-        body = error_response(node.schema_set, request, code, "the active controller rejected the request")
-    else:
-        frame = with_length(response.response_data)
-        body = node.schema_set.decode_response(frame, request.api_key, request.api_version).body
-    return Reply(body, request.api_version)
+    response = await node.ask(host, port, ATTEMPT_TIMEOUT_S, build_envelope(node, context), EnvelopeResponse)
+    return None if response is None else open_envelope(node, context, response)
 
 
-def _build_disconnection(node: NodeState, context: RequestContext) -> FaultyResponse:
-    """Build the reply that closes the connection without a response, so that the client negotiates versions again."""
-    request = context.request
-    reason = f"the active controller does not serve version {request.api_version} of {context.api_name}"
-    body = error_response(node.schema_set, request, ErrorCode.UNSUPPORTED_VERSION, reason)
-    return FaultyResponse(body, request.api_version, spoil=lambda _: b"", reason=reason)
-
-
-def _build_envelope(node: NodeState, context: RequestContext) -> EnvelopeRequest:
+def build_envelope(node: NodeState, context: RequestContext) -> EnvelopeRequest:
+    """Build the Envelope that carries the request, with the principal and address of its client."""
     request = context.request
     frame = node.schema_set.encode_request(
         request.body, request.api_version, correlation_id=request.correlation_id, client_id=request.client_id
@@ -115,3 +119,46 @@ def _build_envelope(node: NodeState, context: RequestContext) -> EnvelopeRequest
         request_principal=encode_versioned(node.schema_set, principal, version=0),
         client_host_address=ipaddress.ip_address(context.client.host or "127.0.0.1").packed,
     )
+
+
+def open_envelope(node: NodeState, context: RequestContext, envelope: EnvelopeResponse) -> Reply:
+    """Return the response to the request ``context`` that a real broker makes of the response to its Envelope."""
+    code = envelope.error_code
+    if code == ErrorCode.NOT_CONTROLLER:
+        return _build_error(node, context, ErrorCode.NOT_CONTROLLER, "the node is not the active controller")
+    if code == ErrorCode.UNSUPPORTED_VERSION:
+        return _reject_version(node, context)
+    if code != ErrorCode.NONE:
+        # The error concerns the broker, so the client would misread it.
+        message = f"the active controller rejected the broker's Envelope with error {code}"
+        return _build_error(node, context, ErrorCode.UNKNOWN_SERVER_ERROR, message)
+
+    request = context.request
+    frame = with_length(envelope.response_data or b"")
+    try:
+        body = node.schema_set.decode_response(frame, request.api_key, request.api_version).body
+    except KafkaProtoError:
+        message = "the broker cannot decode the response of the active controller"
+        return _build_error(node, context, ErrorCode.UNKNOWN_SERVER_ERROR, message)
+
+    # The controller leaves the throttling of the client to the broker.
+    throttle_time_ms = getattr(body, "throttle_time_ms", 0)
+    if throttle_time_ms > 0:
+        return FaultyResponse(body, request.api_version, mute_s=throttle_time_ms / 1000)
+    return Reply(body, request.api_version)
+
+
+def build_disconnection(node: NodeState, context: RequestContext, code: ErrorCode, reason: str) -> FaultyResponse:
+    """Build the reply that closes the client's connection without a response. The error is only for the log."""
+    body = error_response(node.schema_set, context.request, code, reason)
+    return FaultyResponse(body, context.request.api_version, spoil=lambda _: b"", reason=reason)
+
+
+def _reject_version(node: NodeState, context: RequestContext) -> FaultyResponse:
+    """Close the connection, so that the client negotiates versions again."""
+    reason = f"the active controller does not serve version {context.request.api_version} of {context.api_name}"
+    return build_disconnection(node, context, ErrorCode.UNSUPPORTED_VERSION, reason)
+
+
+def _build_error(node: NodeState, context: RequestContext, code: ErrorCode, message: str) -> Reply:
+    return Reply(error_response(node.schema_set, context.request, code, message), context.request.api_version)

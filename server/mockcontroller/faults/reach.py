@@ -120,6 +120,9 @@ class FaultReach:
             yield f"{lag} does not apply to real brokers; use --broker-listen without --real-brokers"
         if lag and "broker" not in self._listener_kinds:
             yield f"{lag} applies to broker listeners, so it needs --broker-listen"
+        api = parameters.get("api")
+        if lag and api and not any(api_keys()[api] in apis["broker"] for apis in self._apis_by_node.values()):
+            yield f"{lag} applies to broker listeners, which do not serve {api}"
         is_secured = any(listener.protocol != "PLAINTEXT" for listener in self.listeners)
         if parameters.get("principal", ANONYMOUS) != ANONYMOUS and not is_secured:
             yield f"every client is {ANONYMOUS}, so principal needs --sasl-user or client certificates"

@@ -1,7 +1,7 @@
-"""Where a fault applies when ``--proxy-brokers`` lets the mock see both a client's request and its broker's traffic.
+"""Where a fault applies when the mock sees both a client's request and its broker's traffic.
 
-A request must trigger a fault once, although it passes the proxy and may then be forwarded to the controller. And a
-fault for clients must not disturb the broker's replication of the metadata log.
+A request must trigger a fault once, although it passes a proxy or a mock broker and may then be forwarded to the
+controller. And a fault for clients must not disturb a real broker's replication of the metadata log.
 """
 
 from __future__ import annotations
@@ -32,6 +32,10 @@ class Route(enum.Enum):
     """From a proxied broker to the controller: replication, heartbeats and Envelopes."""
     FORWARDED = enum.auto()
     """Inside a proxied broker's Envelope."""
+    FROM_OTHER_NODE = enum.auto()
+    """From a mock broker to the active controller of another node: an Envelope, or the request inside it."""
+    FROM_SAME_NODE = enum.auto()
+    """The same within one node. A fault that names the node has already seen the request at the broker listener."""
 
     def admits(self, fault: Fault) -> bool:
         """Whether the fault may match requests that came this way."""
@@ -47,6 +51,10 @@ class Route(enum.Enum):
                 return names_node or needs_controller
             case Route.INTERNAL:
                 return names_node or api_keys().get(fault["api"]) in _CONTROLLER_ONLY_APIS
+            case Route.FROM_OTHER_NODE:
+                return names_node or fault["api"] == "Envelope"
+            case Route.FROM_SAME_NODE:
+                return bool(fault["api"] == "Envelope")
 
 
 def is_broker_client_id(client_id: str | None, broker_ids: Collection[int]) -> bool:

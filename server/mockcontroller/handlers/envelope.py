@@ -66,15 +66,21 @@ def _unwrap(node: NodeState, context: RequestContext) -> ControllerResult | Forw
     except ApiError as error:
         return ControllerResult.reject(EnvelopeResponse(error_code=int(error.code)))
 
+    client = context.client._replace(principal=principal, host=host, forwarded=True)
+    return describe_enveloped(node, RequestContext(request, client))
+
+
+def describe_enveloped(node: NodeState, inner: RequestContext) -> ForwardedRequest:
+    """Return the request from inside an Envelope, with the function that puts its response into the Envelope's."""
+
     def wrap(body: Message, version: int) -> Message:
         if ErrorCode.NOT_CONTROLLER in errors_of(body):
             return EnvelopeResponse(error_code=int(ErrorCode.NOT_CONTROLLER))
         fit_error_messages(body)
-        frame = node.schema_set.encode_response(body, version, correlation_id=request.correlation_id)
+        frame = node.schema_set.encode_response(body, version, correlation_id=inner.request.correlation_id)
         return EnvelopeResponse(response_data=frame[LENGTH_BYTES:])
 
-    client = context.client._replace(principal=principal, host=host, forwarded=True)
-    return ForwardedRequest(RequestContext(request, client), wrap)
+    return ForwardedRequest(inner, wrap)
 
 
 def find_forwarded(node: NodeState, context: RequestContext) -> ForwardedRequest | None:

@@ -4,13 +4,16 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from kafkaproto.uuids import uuid_from_text
 from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.registry import FaultRegistry
+from mockcontroller.faults.routes import Route
 
 if TYPE_CHECKING:
+    from mockcontroller.faults.forwarding import ForwardingInjector
     from mockcontroller.node.cluster import Cluster
 
 logger = logging.getLogger("mockcontroller.faults")
@@ -39,6 +42,8 @@ class ClusterFaults:
     def route_requests(self) -> None:
         """Route each node's requests through an injector if there are faults, and directly to its handler if not."""
         cluster = self._cluster
+        hits_forwarding = any(map(Route.FROM_OTHER_NODE.admits, self.registry.values()))
+        cluster.raft.broker_state.intercept_forwarding = self._forwarding_injector.answer if hits_forwarding else None
         for node in cluster.nodes.values():
             if not self.registry:
                 node.server.set_request_handler(node.handler.answer)
@@ -54,6 +59,12 @@ class ClusterFaults:
                 proxied_ids=cluster.plan.proxied_ids,
             )
             node.server.set_request_handler(injector.answer)
+
+    @cached_property
+    def _forwarding_injector(self) -> ForwardingInjector:
+        from mockcontroller.faults.forwarding import ForwardingInjector
+
+        return ForwardingInjector(self.registry, self._cluster)
 
     def take_failed(self) -> list[str]:
         """Describe the required faults that failed since the last call, each with the reason."""

@@ -3,12 +3,15 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Container
+from collections.abc import Awaitable, Callable, Container
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.registrations import Endpoint
     from kafkaproto.protocol.releases import ReleaseFacts
+    from mockcontroller.exchange.requests import Reply, RequestContext
+    from mockcontroller.state.node import NodeState
+    from mockcontroller.state.raft import Member
 
 CommittedOffset = tuple[int, int, str]
 """An offset that a group committed, its leader epoch, and its metadata."""
@@ -49,6 +52,8 @@ class BrokerState:
         """The committed offsets by group id."""
         self.on_missing_internal_topic: Callable[[int, str], None] = lambda key_type, key: None
         """Called when a client looks for a coordinator whose topic does not exist."""
+        self.intercept_forwarding: Callable[[NodeState, Member, RequestContext], Awaitable[Reply]] | None = None
+        """While a fault can hit forwarded requests, this handles each attempt of a broker at a local leader."""
 
     def get_directory(self, node_id: int) -> LogDirectory:
         """Return a broker's log directory."""

@@ -29,6 +29,7 @@ def find_warning(options, fault):
         # The mock lacks the listener, version, authentication or API.
         ({}, "Produce hold", "needs --broker-listen, or --real-brokers 1 --proxy-brokers"),
         ({}, "lag", "needs --broker-listen"),
+        (MOCK_BROKER, "Envelope lag", "broker listeners, which do not serve Envelope"),
         ({}, "Produce node=3000 hold", "needs --broker-listen"),
         ({}, "DescribeCluster version=99 hold", "the served versions of DescribeCluster are 0-"),
         ({}, "principal=User:alice hold", "needs --sasl-user"),
@@ -66,6 +67,9 @@ def test_the_warning_names_what_is_missing(options, fault, warning):
         # The mock's broker listener serves these.
         (MOCK_BROKER, "lag"),
         (MOCK_BROKER, "Produce hold"),
+        # A mock broker forwards these to the controller.
+        (MOCK_BROKER, "Envelope drop=after"),
+        (MOCK_BROKER, "UnregisterController node=3000 drop=after"),
         # A real broker sends or forwards these to the controller.
         (REAL_BROKER, "CreateTopics hold"),
         (REAL_BROKER, "Fetch node=3000 hold"),
