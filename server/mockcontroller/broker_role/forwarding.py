@@ -6,6 +6,9 @@ from collections.abc import Mapping
 
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.request_header import RequestHeader
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller.decisions.results import ForwardedRequest
@@ -74,3 +77,11 @@ def build_forwarded_request(context: RequestContext, body: Message, version: int
     )
     client = context.client._replace(kind="controller", forwarded=True)
     return RequestContext(Request(header, context.request.header_version, body), client)
+
+
+def is_not_leader_response(response: Message) -> bool:
+    """Return whether the response to a forwarded request makes the broker look for the active controller."""
+    errors = errors_of(response)
+    if ErrorCode.NOT_CONTROLLER in errors:
+        return True
+    return ErrorCode.NOT_LEADER_OR_FOLLOWER in errors and response.schema().api_key == ApiKey.DESCRIBE_QUORUM

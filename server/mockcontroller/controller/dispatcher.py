@@ -18,7 +18,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.controller.forwarding import InterceptedRequest, is_not_leader_response, send_to_leader
+from mockcontroller.broker_role.forwarding import is_not_leader_response
+from mockcontroller.controller.forwarding import InterceptedRequest, send_to_leader
 from mockcontroller.controller.promise import Promise
 from mockcontroller.decisions.results import (
     ControllerResult,
@@ -212,11 +213,13 @@ class RequestDispatcher:
             return reply if reply.reason else replace(reply, body=forwarded.wrap(reply.body, reply.version))
 
         # A real combined node sends an Envelope to itself too, so a fault can hit that.
-        is_local = self._state.is_active and self._state.raft.broker_state.intercept_forwarding is None
+        node = self._state
+        is_intercepted = node.raft.broker_state.intercept_forwarding is not None
+        is_local = node.is_active and node.forwarding_id == node.node_id and not is_intercepted
         local_response = self.answer(forwarded.context) if is_local else None
         if isinstance(local_response, Promise) and local_response.settled:
             local_response = local_response.result
-        if isinstance(local_response, Reply) and not is_not_leader_response(local_response):
+        if isinstance(local_response, Reply) and not is_not_leader_response(local_response.body):
             return wrap(local_response)
 
         def respond_to_crash(error: Exception) -> None:

@@ -1,4 +1,8 @@
-"""Sends a forwarded request to the active controller. Like a broker, it hides leader changes from the client."""
+"""Sends a forwarded request to the active controller. Like a broker, it hides most leader changes from the client.
+
+A broker keeps sending to one controller until an attempt fails. AddRaftVoter and RemoveRaftVoter do not fail in that
+sense at a former leader, so the client gets its NOT_LEADER_OR_FOLLOWER (kafka-behaviour, §6).
+"""
 
 from __future__ import annotations
 
@@ -14,12 +18,12 @@ import trio
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages import DefaultPrincipalData, EnvelopeRequest, EnvelopeResponse
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.protocol.prefixes import encode_versioned
-from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE
+from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, is_not_leader_response
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import FaultyResponse, Reply, RequestContext
+from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
     from mockcontroller.state.node import NodeState
@@ -41,11 +45,6 @@ class InterceptedRequest(RequestContext):
     """
 
     handle: Callable[[], Awaitable[Reply]]
-
-
-def is_not_leader_response(reply: Reply) -> bool:
-    """Return whether the responding node is not the active controller, or lost leadership before the commit."""
-    return ErrorCode.NOT_CONTROLLER in errors_of(reply.body)
 
 
 async def send_to_leader(
@@ -70,16 +69,25 @@ async def send_to_leader(
         # The leader may stop meanwhile, or a fault may close the connection to it.
         with trio.CancelScope(deadline=now + ATTEMPT_TIMEOUT_S), suppress(trio.ClosedResourceError):
             reply = await (first_attempt() if first_attempt else _send_once(node, context, is_internal=is_internal))
-            if reply is not None and not is_not_leader_response(reply):
+            if reply is not None and not is_not_leader_response(reply.body):
                 return reply
         first_attempt = None
+        node.forwarding_id = NO_LEADER
         await trio.sleep(RETRY_S)
         now = trio.current_time()
     return _build_error(node, context, ErrorCode.REQUEST_TIMED_OUT, "no active controller responded for a minute")
 
 
 async def _send_once(node: NodeState, context: RequestContext, *, is_internal: bool) -> Reply | None:
-    """Return the response of the current leader, or ``None`` if no leader responded."""
+    """Return the response of the node that the broker takes for the leader, or ``None`` if no node responded."""
+    remembered = node.raft.members.get(node.forwarding_id)
+    if remembered is not None and remembered is not node.raft.leader:
+        response = remembered.answer(context)
+        reply = response if isinstance(response, Reply) else await response
+        if not is_not_leader_response(reply.body):
+            return reply
+
+    node.forwarding_id = node.raft.leader_id
     leader = node.raft.leader
     if leader is None:
         return await _send_to_remote_leader(node, context)

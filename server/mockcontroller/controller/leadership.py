@@ -158,6 +158,8 @@ class Leadership:
         node.leader_id = leader_id
         node.trusts_leader = True
         node.epoch = epoch
+        if node.forwarding_id == NO_LEADER:
+            node.forwarding_id = leader_id
         if node.stale_image is not None and self.node_id not in node.raft.pauses:
             if node.leads or self.first_contact is not None:
                 self._catch_up()

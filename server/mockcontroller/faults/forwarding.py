@@ -29,8 +29,8 @@ from mockcontroller.logs.formatters import flush_requests, request_log
 if TYPE_CHECKING:
     from mockcontroller.decisions.results import ForwardedRequest
     from mockcontroller.faults.registry import FaultRegistry
+    from mockcontroller.state.member import Member
     from mockcontroller.state.node import NodeState
-    from mockcontroller.state.raft import Member
 
 _ENVELOPE_VERSION = 0
 

@@ -67,6 +67,9 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult
     address = changes.endpoint_of(node, changes.endpoints(request.listeners))
     assert address is not None
     timeout_s = max(0, min(request.timeout_ms, QUORUM_REQUEST_TIMEOUT_MS)) / 1000
+    if request.voter_id in node.raft.pauses:
+        # A lower fetch timeout shortens this wait, but must not fail the probe of a node that is merely slow.
+        timeout_s = min(timeout_s, node.config.fetch_timeout_s)
 
     async def probe_voter() -> ApiVersionsResponse | None:
         if dial is None:

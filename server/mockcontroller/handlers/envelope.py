@@ -8,7 +8,8 @@ A broker forwards the request of a client, which is handled as if the client had
 4. UNSUPPORTED_VERSION (35) if the header of the inner request cannot be decoded.
 5. INVALID_REQUEST (42) for an API that brokers do not forward, including Envelope itself.
 6. UNSUPPORTED_VERSION (35) if the inner request has an unsupported version or cannot be decoded.
-7. NOT_CONTROLLER (41) if the inner response contains it. The broker then finds the new controller.
+7. NOT_CONTROLLER (41) if the inner response contains it, or DescribeQuorum's NOT_LEADER_OR_FOLLOWER (6). The broker
+   then finds the new controller.
 """
 
 from __future__ import annotations
@@ -22,10 +23,9 @@ from kafkaproto.messages import DefaultPrincipalData, EnvelopeRequest, EnvelopeR
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, peek, with_length
 from kafkaproto.protocol.prefixes import decode_versioned
-from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, FORWARDED
+from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, FORWARDED, is_not_leader_response
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.error_messages import fit_error_messages
@@ -74,7 +74,7 @@ def describe_enveloped(node: NodeState, inner: RequestContext) -> ForwardedReque
     """Return the request from inside an Envelope, with the function that puts its response into the Envelope's."""
 
     def wrap(body: Message, version: int) -> Message:
-        if ErrorCode.NOT_CONTROLLER in errors_of(body):
+        if is_not_leader_response(body):
             return EnvelopeResponse(error_code=int(ErrorCode.NOT_CONTROLLER))
         fit_error_messages(body)
         frame = node.schema_set.encode_response(body, version, correlation_id=inner.request.correlation_id)

@@ -10,8 +10,8 @@ if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.registrations import Endpoint
     from kafkaproto.protocol.releases import ReleaseFacts
     from mockcontroller.exchange.requests import Reply, RequestContext
+    from mockcontroller.state.member import Member
     from mockcontroller.state.node import NodeState
-    from mockcontroller.state.raft import Member
 
 CommittedOffset = tuple[int, int, str]
 """An offset that a group committed, its leader epoch, and its metadata."""

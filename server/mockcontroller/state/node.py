@@ -99,6 +99,8 @@ class NodeState:
         self.leader_id = NO_LEADER
         self.trusts_leader = True
         """False once the fetch timeout has passed without a response from ``leader_id``."""
+        self.forwarding_id = NO_LEADER
+        """The controller to which the node's broker forwards requests: the first leader since an attempt failed."""
         self.epoch = 0
         """The latest leader epoch that this node knows."""
         self.configured_voters: tuple[Voter, ...] = ()

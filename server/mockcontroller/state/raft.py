@@ -375,7 +375,9 @@ class Raft:
 
     def stop(self, node_id: int) -> None:
         """Remove a node that shuts down gracefully. If it was the leader, the next voter leads at once."""
-        self._remove(self._members[node_id], hands_over=True)
+        member = self._members[node_id]
+        # A leader announces its end only to the other voters.
+        self._remove(member, hands_over=any(voter_id != node_id for voter_id in member.voter_ids))
 
     def _remove(self, member: Member, *, hands_over: bool) -> None:
         node_id = member.node_id
