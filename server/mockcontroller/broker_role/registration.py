@@ -26,7 +26,7 @@ from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.protocol.releases import release_facts
-from mockcontroller.decisions.broker_records import FENCED, UNFENCED, data_batch, fencing_record
+from mockcontroller.decisions.broker_records import FENCED, UNFENCED, data_batch, fencing_record, shutdown_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, RECOVERED, PartitionChange
 from mockcontroller.decisions.partitions.events import (
     BATCH_SIZE,
@@ -36,6 +36,7 @@ from mockcontroller.decisions.partitions.events import (
     handle_broker_fenced,
     handle_broker_unfenced,
     has_online_directory,
+    is_leader,
     iter_partitions,
 )
 from mockcontroller.state.node import NodeState
@@ -73,11 +74,13 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
 
 
 def build_shutdown_batch(broker_id: int, node: NodeState) -> Sequence[PendingBatch]:
-    """Return the batch that ends the controlled shutdown of a mock node's broker. The broker stays registered."""
+    """Return the batch of the controlled shutdown of a mock node's broker. The broker stays registered."""
     broker = node.pending.brokers.get(broker_id)
     if broker is None or broker.fenced or not node.is_own(broker):
         return []
-    return [data_batch(node, *handle_broker_fenced(node, broker_id), fencing_record(broker, FENCED))]
+    # As in Kafka, a broker that leads no partition is only fenced.
+    records: list[Message] = [shutdown_record(broker)] if is_leader(node, broker_id) else []
+    return [data_batch(node, *records, *handle_broker_fenced(node, broker_id), fencing_record(broker, FENCED))]
 
 
 def list_real_brokers(node: NodeState) -> list[int]:

@@ -28,6 +28,13 @@ def data_batch(node: NodeState, *records: Message) -> PendingBatch:
     return PendingBatch(tuple(Record(record, record_version(record, level)) for record in records))
 
 
+def shutdown_record(broker: BrokerRegistration) -> messages.BrokerRegistrationChangeRecord:
+    """Build the record that begins a broker's controlled shutdown."""
+    return messages.BrokerRegistrationChangeRecord(
+        broker_id=broker.broker_id, broker_epoch=broker.epoch, in_controlled_shutdown=1
+    )
+
+
 def fencing_record(broker: BrokerRegistration, change: int) -> messages.BrokerRegistrationChangeRecord:
     """Build the record that fences or unfences a broker. ``change`` is `FENCED` or `UNFENCED`."""
     return messages.BrokerRegistrationChangeRecord(broker_id=broker.broker_id, broker_epoch=broker.epoch, fenced=change)

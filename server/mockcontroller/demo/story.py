@@ -12,8 +12,6 @@ from functools import partial
 
 from rich.console import Console
 
-from kafkaproto.client.blocking import AdminClient
-from kafkaproto.messages import BrokerHeartbeatRequest, BrokerHeartbeatResponse, RegisterBrokerRecord
 from kafkaproto.tools.runner import NOBODY_READS
 from kafkaupgrade.commands import kafka_upgrade
 from kafkaupgrade.commands.terminal import measure_width, print_message
@@ -92,7 +90,7 @@ def _upgrade(cluster: MockCluster) -> None:
     )
     if sys.stdout.isatty():
         time.sleep(_READING_S)
-    _stop_node(cluster, _BROKEN_ID)
+    cluster.stop(_BROKEN_ID)
     cluster.start(_BROKEN_ID, original_log_directory=True)
     _run([*apply, "--", *COMMAND], expected_code=EXIT_CODES[EventKind.HELD])
 
@@ -103,18 +101,8 @@ def _upgrade(cluster: MockCluster) -> None:
     _run([*apply, "--finalize"], expected_code=EXIT_CODES[EventKind.COMPLETED])
 
 
-def _stop_node(cluster: MockCluster, node_id: int) -> None:
-    """Request a controlled shutdown for the node, which a mock node does not do itself, and then end the node."""
-    registrations = [record for record in cluster.records if isinstance(record, RegisterBrokerRecord)]
-    epoch = max(record.broker_epoch for record in registrations if record.broker_id == node_id)
-    heartbeat = BrokerHeartbeatRequest(broker_id=node_id, broker_epoch=epoch, want_shut_down=True)
-    with AdminClient(bootstrap_controllers=cluster.bootstrap) as admin:
-        admin.request(heartbeat, BrokerHeartbeatResponse, node=cluster.active_id)
-    cluster.kill(node_id)
-
-
 def _restart_node(cluster: MockCluster, node_id: int, release: str) -> None:
-    _stop_node(cluster, node_id)
+    cluster.stop(node_id)
     cluster.start(node_id, release=release, new_log_directory=node_id == _BROKEN_ID)
 
 

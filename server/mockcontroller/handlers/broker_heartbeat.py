@@ -29,7 +29,14 @@ from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
-from mockcontroller.decisions.broker_records import FENCED, UNFENCED, current_broker, data_batch, fencing_record
+from mockcontroller.decisions.broker_records import (
+    FENCED,
+    UNFENCED,
+    current_broker,
+    data_batch,
+    fencing_record,
+    shutdown_record,
+)
 from mockcontroller.decisions.partitions.bulk_changes import decide_after
 from mockcontroller.decisions.partitions.events import (
     PartitionEvent,
@@ -151,9 +158,7 @@ def _build_transition_records(
         yield fencing_record(broker, UNFENCED)
         yield from handle_broker_unfenced(node, broker.broker_id)
     elif state is BrokerControlState.CONTROLLED_SHUTDOWN and not broker.in_controlled_shutdown:
-        yield BrokerRegistrationChangeRecord(
-            broker_id=broker.broker_id, broker_epoch=broker.epoch, in_controlled_shutdown=1
-        )
+        yield shutdown_record(broker)
         yield from handle_broker_fenced(node, broker.broker_id)
 
 
