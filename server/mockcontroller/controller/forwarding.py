@@ -32,8 +32,6 @@ TIMEOUT_S = 60.0
 """How long a broker starts new attempts, whatever the request's own timeout."""
 RETRY_S = 0.05
 """The pause between two attempts."""
-ATTEMPT_TIMEOUT_S = 30.0
-"""How long one attempt waits for the leader's response: the default of controller.socket.timeout.ms."""
 
 
 @dataclass(slots=True, eq=False, kw_only=True)
@@ -67,7 +65,7 @@ async def send_to_leader(
     deadline = now + TIMEOUT_S
     while now < deadline:
         # The leader may stop meanwhile, or a fault may close the connection to it.
-        with trio.CancelScope(deadline=now + ATTEMPT_TIMEOUT_S), suppress(trio.ClosedResourceError):
+        with trio.CancelScope(deadline=now + _get_attempt_timeout_s(node)), suppress(trio.ClosedResourceError):
             reply = await (first_attempt() if first_attempt else _send_once(node, context, is_internal=is_internal))
             if reply is not None and not is_not_leader_response(reply.body):
                 return reply
@@ -76,6 +74,11 @@ async def send_to_leader(
         await trio.sleep(RETRY_S)
         now = trio.current_time()
     return _build_error(node, context, ErrorCode.REQUEST_TIMED_OUT, "no active controller responded for a minute")
+
+
+def _get_attempt_timeout_s(node: NodeState) -> float:
+    timeout_ms: int = node.config.values["controller_socket_timeout_ms"]
+    return timeout_ms / 1000
 
 
 async def _send_once(node: NodeState, context: RequestContext, *, is_internal: bool) -> Reply | None:
@@ -110,7 +113,7 @@ async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Re
         return None
 
     host, port = address
-    response = await node.ask(host, port, ATTEMPT_TIMEOUT_S, build_envelope(node, context), EnvelopeResponse)
+    response = await node.ask(host, port, _get_attempt_timeout_s(node), build_envelope(node, context), EnvelopeResponse)
     return None if response is None else open_envelope(node, context, response)
 
 

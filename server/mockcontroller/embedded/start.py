@@ -80,6 +80,8 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``killed`` ID,...: nodes of --nodes that crash once all have registered
     * ``static_voters`` ID,...: this node's controller.quorum.voters
     * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
+    * ``controller_socket_timeout_ms`` N: how long a mock broker waits for the response to a forwarded request before it
+      tries again
     * ``observer_session_timeout_ms`` N: how long DescribeQuorum lists an observer after its last fetch
     * ``data_dir`` DIR: keep the log in this directory, in Kafka's format
     * ``from_`` DIR: start with a copy of a cluster's metadata
@@ -180,6 +182,8 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``killed`` ID,...: nodes of --nodes that crash once all have registered
     * ``static_voters`` ID,...: this node's controller.quorum.voters
     * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
+    * ``controller_socket_timeout_ms`` N: how long a mock broker waits for the response to a forwarded request before it
+      tries again
     * ``observer_session_timeout_ms`` N: how long DescribeQuorum lists an observer after its last fetch
     * ``from_`` DIR: start with a copy of a cluster's metadata
     * ``broker_session_timeout_ms`` N: time without a heartbeat after which a broker is fenced

@@ -314,6 +314,11 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             NUMBER, default=2_000, lowest=1,
         ),
         Option(
+            "controller_socket_timeout_ms", "N",
+            "how long a mock broker waits for the response to a forwarded request before it tries again",
+            NUMBER, default=30_000, lowest=1,
+        ),
+        Option(
             "observer_session_timeout_ms", "N",
             "how long DescribeQuorum lists an observer after its last fetch; Kafka has no setting for it",
             NUMBER, default=300_000, lowest=1,
@@ -559,6 +564,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
 
 CONTROLLER_SETTINGS = (
     "controller_quorum_fetch_timeout_ms",
+    "controller_socket_timeout_ms",
     *(option.name for option in GROUPS["brokers and their partitions"]),
 )
 """The options that are also settings of a real controller, whose names have dots in place of the underscores."""

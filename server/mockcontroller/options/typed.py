@@ -44,6 +44,7 @@ class SharedOptions(TypedDict, total=False):
     absent_voters: str
     static_voters: str | Iterable[int]
     controller_quorum_fetch_timeout_ms: int
+    controller_socket_timeout_ms: int
     observer_session_timeout_ms: int
     broker_session_timeout_ms: int
     auto_leader_rebalance_enable: bool

@@ -110,6 +110,14 @@ def test_state_reports_a_killed_node(port: ControlPortClient) -> None:
     assert [node["id"] for node in state["nodes"] if not node["runs"]] == [3000]
 
 
+def test_controller_can_be_paused_resumed_and_stopped(port: ControlPortClient) -> None:
+    port.start_cluster(nodes="1=4.4,2=4.4,3=4.4")
+    for action, runs, paused in [("pause", True, True), ("resume", True, False), ("stop", False, False)]:
+        assert port.request("POST", f"/clusters/1/nodes/3/{action}").status == 200
+        node = port.request("GET", "/clusters/1/state").body["nodes"][-1]
+        assert (node["runs"], node["paused"]) == (runs, paused)
+
+
 def test_killed_node_can_be_elected_only_after_it_is_started(port: ControlPortClient) -> None:
     cluster = port.start_cluster(nodes=NODES)
     node_path = f"/clusters/{cluster['id']}/nodes/3000"

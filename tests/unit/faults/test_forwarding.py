@@ -9,7 +9,7 @@ import trio
 from kafkaproto.messages import UnregisterControllerRequest
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning_cluster
-from mockcontroller.controller.forwarding import ATTEMPT_TIMEOUT_S, TIMEOUT_S
+from mockcontroller.controller.forwarding import TIMEOUT_S
 from mockcontroller.embedded.handle import FaultFailedError
 from tests.unit.broker_role.requests import build_request
 from tests.unit.faults.forwarding_outcomes import INNER, OUTCOMES, REPEATED, SUCCESS, Outcome, is_unregistered
@@ -18,6 +18,7 @@ from tests.unit.faults.sample_requests import Client
 from tests.unit.faults.topic_creation import CREATE_TOPICS_VERSION, build_creation
 from tests.unit.faults.unregistration import STALE
 
+ATTEMPT_TIMEOUT_S = 30
 LEADER_ID = 3000
 BROKER_ID = 3002
 OPTIONS = {"nodes": "3000=4.4,3001=4.4,3002=4.4", "broker_listen": "127.0.0.1:0", "register": f"{STALE}=4.0"}

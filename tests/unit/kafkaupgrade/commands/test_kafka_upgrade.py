@@ -79,6 +79,7 @@ def test_lost_majority_is_reported_with_the_voters_that_respond(quorum, survivor
     with running_cluster(nodes=NODES, quorum=quorum) as cluster:
         for node_id in {1, 2, 3} - {survivor}:
             cluster.kill(node_id)
+        cluster.resign()
         source = f"-C {cluster.node(survivor).bootstrap}"
         code, report = run_json(f"plan {source} --release-version 4.4")
         assert code == BLOCKED
