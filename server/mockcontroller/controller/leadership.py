@@ -1,4 +1,4 @@
-"""One node's part in its quorum: elections, the first records of a log, and resignation.
+"""One node's part in its quorum: elections, activation and resignation.
 
 An election needs a majority of the voters. The elected node is *active* only once the first batch of its epoch is
 committed. A leader whose commit failed leads again at once, in a new epoch. A leader that never manages to commit waits
@@ -21,21 +21,18 @@ from typing import TYPE_CHECKING
 import trio
 
 from kafkaproto import messages
-from kafkaproto.kraft.metadata import bootstrap
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.quorum import Voter
-from kafkaproto.kraft.metadata.registrations import Endpoint
-from kafkaproto.messages.base import Message
-from kafkaproto.protocol.releases import is_since, registered_features
-from kafkaproto.uuids import random_uuid
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.controller.commits import CommitPipeline
+from mockcontroller.controller.epoch_records import build_bootstrap_batches, build_epoch_batch, build_initial_voters
 from mockcontroller.controller.event_queue import EventQueue
 from mockcontroller.controller.promise import Promise
 from mockcontroller.options.configs import InitialTopic
 from mockcontroller.options.table import OPTIONS
 from mockcontroller.state.node import NodeState
-from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS, NotLeaderError
+from mockcontroller.state.raft import NO_LEADER, NotLeaderError
 
 if TYPE_CHECKING:
     from mockcontroller.controller.quorum_check import QuorumCheck
@@ -231,7 +228,7 @@ class Leadership:
         node = self._state
         # The voters of a static quorum are known without the log.
         if not node.config.dynamic and not node.configured_voters:
-            node.configured_voters = self._build_initial_voters()
+            node.configured_voters = build_initial_voters(node)
         if node.raft.leader is None or node.leads:
             self.try_to_lead(promise)
         else:
@@ -316,17 +313,7 @@ class Leadership:
         if node.raft.remote_voter_ids:
             self._ensure_quorum_check().begin()
 
-        if node.raft.log.end_offset == 0:
-            voters = self._build_initial_voters()
-            batch = bootstrap.first_control_batch(node.node_id, voters, dynamic=node.config.dynamic)
-        else:
-            records: list[Message] = [bootstrap.leader_change(node.node_id, node.live_voters())]
-            voters = self._build_voters_with_current_addresses()
-            if voters != node.pending.quorum.recorded_voters:
-                records.append(bootstrap.voters_record(voters))
-            batch = PendingBatch.control_batch(*records)
-
-        self._pipeline.append([batch])
+        self._pipeline.append([build_epoch_batch(node)])
         self._pipeline.commit(self._activate)
 
     def _on_elected(self, epoch: int) -> None:
@@ -395,24 +382,6 @@ class Leadership:
             for voter in node.committed.quorum.recorded_voters
         )
 
-    def _build_initial_voters(self) -> tuple[Voter, ...]:
-        """Return the configured voters. The address of a running node takes precedence over a configured address."""
-        config = self._state.config
-        raft = self._state.raft
-        addresses = {
-            registration.node_id: (registration.host, registration.port) for registration in config.registrations
-        }
-        addresses.update(raft.addresses)
-
-        def build_voter(voter_id: int) -> Voter:
-            host, port = addresses.get(voter_id, UNKNOWN_ADDRESS)
-            endpoint = (config.listener_name, host, port)
-            if not config.dynamic:
-                return Voter(voter_id, endpoints=(endpoint,))
-            return Voter(voter_id, raft.directory_id(voter_id, self._state.random), endpoints=(endpoint,))
-
-        return tuple(build_voter(voter_id) for voter_id in config.voters)
-
     def _activate(self) -> None:
         """Become the active controller, and write the records that the log still lacks."""
         node = self._state
@@ -423,7 +392,7 @@ class Leadership:
             # The leader that began the transaction is gone, so it must be aborted.
             self._pipeline.append([PendingBatch.data(messages.AbortTransactionRecord(reason="a new leader begins"))])
         if node.pending.features.metadata_version is None:
-            self._pipeline.append(self._build_bootstrap_batches())
+            self._pipeline.append(build_bootstrap_batches(node))
 
         has_broker_role = node.node_id in node.raft.broker_state.endpoints
         if node.node_id in node.pending.brokers and not has_broker_role:
@@ -462,45 +431,6 @@ class Leadership:
         else:
             create_next_batch = partial(self._create_topics, remaining, epoch)
             self._pipeline.commit(lambda: self._queue.put(create_next_batch))
-
-    def _build_voters_with_current_addresses(self) -> tuple[Voter, ...]:
-        """Return the voters of the log, with the current addresses of the voters that run in this process.
-
-        A restart may have changed the addresses, and a copied log has none. Brokers find the leader by the addresses in
-        the log.
-        """
-        raft = self._state.raft
-        listener_name = self._state.config.listener_name
-
-        def update_address(voter: Voter) -> Voter:
-            if voter.voter_id not in raft.members or voter.voter_id not in raft.addresses:
-                return voter
-            current_endpoint = (listener_name, *raft.addresses[voter.voter_id])
-            other_endpoints = [(name, host, port) for name, host, port in voter.endpoints if name != listener_name]
-            return voter._replace(endpoints=(current_endpoint, *other_endpoints))
-
-        return tuple(update_address(voter) for voter in self._state.pending.quorum.recorded_voters)
-
-    def _build_bootstrap_batches(self) -> list[PendingBatch]:
-        """Return the bootstrap transaction, and the registrations of the controllers that the config lists.
-
-        Both are written in the same epoch, so that the offsets match those of a fresh log.
-        """
-        node = self._state
-        config = node.config
-        batches = [bootstrap.bootstrap_batch(node.facts, config.metadata_version, config.configs.min_insync_replicas)]
-        records = [
-            bootstrap.registration_record(
-                registration.node_id,
-                random_uuid(node.random),
-                registered_features(registration.release),
-                [Endpoint(config.listener_name, registration.host, registration.port)],
-            )
-            for registration in config.registrations
-        ]
-        if records:
-            batches.append(PendingBatch.data(*records))
-        return batches
 
     def _notify_election_waiters(self) -> None:
         waiters = self._election_waiters
