@@ -20,7 +20,7 @@ offsets are lower than a real node's.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Generator, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Generator, Mapping
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
@@ -28,7 +28,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from kafkaproto import uuids
-from kafkaproto.kraft.metadata.log import Batch, InMemoryLog, PendingBatch
+from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.controller.broker_fencing import BrokerFencing
 from mockcontroller.controller.commits import CommitPipeline
 from mockcontroller.controller.event_queue import EventQueue
@@ -185,10 +185,6 @@ class Controller:
     def log(self) -> InMemoryLog:
         """The metadata log. Read-only."""
         return self._pipeline.log
-
-    def committed_batches(self) -> Sequence[Batch]:
-        """Return the batches from the start of the log to the high watermark."""
-        return self.log.between(0, self._state.committed.end_offset)
 
     async def run(self, *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED) -> None:
         """Handle requests until cancelled. ``nursery.start(run)`` returns once requests are accepted.

@@ -13,7 +13,14 @@ import trio
 
 from mockcontroller.embedded.broker_control import _AsyncBrokerControl, _SyncBrokerControl
 from mockcontroller.embedded.handle import _Handle
-from mockcontroller.embedded.node import AsyncMockController, MockController, MockNode, bootstrap_server_of
+from mockcontroller.embedded.node import (
+    AsyncMockController,
+    MockController,
+    MockNode,
+    bootstrap_server_of,
+    list_records,
+    list_registrations,
+)
 from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import Cluster
@@ -99,15 +106,12 @@ class Nodes(_Handle, Generic[N]):
     @property
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
         """The committed controller registrations, by id in ascending order."""
-        return self._get_any_node().registrations
+        return self._portal(lambda: list_registrations(self._cluster.state))
 
     @property
     def records(self) -> list[Message]:
         """Every committed record of the metadata log, in order."""
-        return self._get_any_node().records
-
-    def _get_any_node(self) -> N:
-        return next(iter(self.nodes.values()))
+        return self._portal(lambda: list_records(self._cluster.state))
 
     def clear(self) -> None:
         """Forget the requests that any node received."""

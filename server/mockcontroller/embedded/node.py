@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.node.cluster import Cluster
     from mockcontroller.state.committer import HeldCommitter
+    from mockcontroller.state.node import NodeState
 
 
 def bootstrap_server_of(addresses: Iterable[Address]) -> str:
@@ -27,6 +28,17 @@ def bootstrap_server_of(addresses: Iterable[Address]) -> str:
     if not bootstrap_servers:
         raise LookupError('the mock has no broker listener; start it with broker_listen="127.0.0.1:0"')
     return bootstrap_servers
+
+
+def list_registrations(state: NodeState) -> Mapping[int, RegisterControllerRecord]:
+    """Return the records of a node's committed controller registrations."""
+    return {node_id: registration.record() for node_id, registration in state.committed.registrations.items()}
+
+
+def list_records(state: NodeState) -> list[Message]:
+    """Return a node's committed records."""
+    batches = state.raft.log.between(0, state.committed.end_offset)
+    return [record.message for batch in batches for record in batch.records]
 
 
 class MockNode(_Handle):
@@ -88,17 +100,13 @@ class MockNode(_Handle):
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
         """The records of the committed controller registrations, by id in ascending order."""
         state = self._find_controller().state
-        return self._portal(
-            lambda: {node_id: registration.record() for node_id, registration in state.committed.registrations.items()}
-        )
+        return self._portal(lambda: list_registrations(state))
 
     @property
     def records(self) -> list[Message]:
         """Every committed record of the metadata log, in order. Control records are among them."""
-        controller = self._find_controller()
-        return self._portal(
-            lambda: [record.message for batch in controller.committed_batches() for record in batch.records]
-        )
+        state = self._find_controller().state
+        return self._portal(lambda: list_records(state))
 
     def _find_controller(self) -> Controller:
         """Return the node's controller, which a restart replaces."""

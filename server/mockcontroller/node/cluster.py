@@ -238,18 +238,16 @@ class Cluster:
         if node_id in self.real_brokers:
             await self.real_brokers[node_id].stop()
             return
-        async with self._restart_lock:
-            self._check_running(node_id)
-            if node_id in self.raft.pauses:
-                self.raft.resume(node_id)
-            is_broker = node_id in self.raft.broker_state.endpoints
-            self.raft.stop(node_id)
-            self.nodes[node_id].stop()
-            if is_broker:
-                from mockcontroller.controller.combined_nodes import fence_stopped_broker
+        self._check_running(node_id)
+        if node_id in self.raft.pauses:
+            self.raft.resume(node_id)
+        is_broker = node_id in self.raft.broker_state.endpoints
+        self.raft.stop(node_id)
+        await self._running.cancel(node_id)
+        if is_broker:
+            from mockcontroller.controller.combined_nodes import fence_stopped_broker
 
-                await fence_stopped_broker(self.raft, node_id)
-            await self._running.wait_until_ended(node_id)
+            await fence_stopped_broker(self.raft, node_id)
 
     def pause(self, node_id: int) -> None:
         """Suspend a node or a real broker. Raises `ClusterStateError` if the node does not run, or is paused."""
@@ -366,6 +364,8 @@ class Cluster:
         """
         if self.plan.real_brokers is not None:
             raise ClusterStateError("a cluster with real brokers cannot be forked; start a new one")
+        if self.raft.members.keys() <= self.raft.dead:
+            raise ClusterStateError("a cluster whose nodes are all down or paused cannot be forked")
         if new_cluster_id:
             cluster_id = uuid_to_text(random_uuid(random.Random()))
         else:

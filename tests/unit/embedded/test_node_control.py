@@ -3,6 +3,8 @@
 import pytest
 import trio
 
+from kafkaproto.messages import ApiVersionsRequest
+from kafkaproto.sets import SchemaSet
 from mockcontroller import running, running_cluster
 
 THREE_NODES = "1=4.4,2=4.4,3=4.4"
@@ -75,6 +77,28 @@ def test_a_node_in_the_wrong_state_is_named(calls, message):
             getattr(cluster, name)(1)
         with pytest.raises(ValueError, match=message):
             getattr(cluster, calls[-1])(1)
+
+
+async def test_a_stop_does_not_wait_for_a_held_request(make_mock_cluster, mock_clock):
+    """The clock stands still, so any wait would hang."""
+    cluster = await make_mock_cluster(nodes=THREE_NODES)
+    cluster.fault("ApiVersions", hold=True)
+    async with await trio.open_tcp_stream(*cluster.cluster.addresses()[1]) as stream:
+        await stream.send_all(SchemaSet.bundled().encode_request(ApiVersionsRequest(), 0))
+        while not cluster.received:
+            await trio.lowlevel.checkpoint()
+        await cluster.stop(1)
+        assert await stream.receive_some() == b""
+
+
+def test_a_cluster_without_running_nodes_shows_its_log_and_cannot_be_forked():
+    with running_cluster(nodes=THREE_NODES) as cluster:
+        for node_id in (1, 2, 3):
+            cluster.stop(node_id)
+        assert list(cluster.registrations) == [1, 2, 3]
+        assert cluster.records
+        with pytest.raises(ValueError, match="all down or paused"):
+            cluster.fork()
 
 
 def test_a_reset_ends_a_pause():

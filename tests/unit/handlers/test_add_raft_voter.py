@@ -45,7 +45,7 @@ async def test_add_commits_one_control_record_with_all_voters() -> None:
         assert batch.control is True
         assert batch.base_offset == offset_before
         assert len(batch.records) == 1
-        assert peer.controller.committed_batches()[-1] is batch
+        assert peer.controller.log.between(0, peer.controller.state.committed.end_offset)[-1] is batch
 
         record = batch.records[0].message
         assert isinstance(record, VotersRecord)
