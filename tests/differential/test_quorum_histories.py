@@ -53,6 +53,7 @@ PAUSE_FOLLOWER = Step(Action.PAUSE, 2, settles=False)
     [
         (REMOVE_LEADER, 1, 1, ErrorCode.INVALID_REQUEST, ErrorCode.NOT_CONTROLLER, True),
         (REMOVE_LEADER, 1, 91, ErrorCode.NOT_CONTROLLER, ErrorCode.NONE, False),
+        (REMOVE_LEADER, BROKER_ID, 1, ErrorCode.INVALID_REQUEST, ErrorCode.NONE, True),
         (KILL_FOLLOWER, 1, 1, ErrorCode.INVALID_REQUEST, ErrorCode.NOT_CONTROLLER, False),
         (KILL_LEADER, BROKER_ID, 2, ErrorCode.INVALID_REQUEST, ErrorCode.NONE, True),
         (KILL_LEADER, BROKER_ID, 91, ErrorCode.INVALID_REQUEST, ErrorCode.NONE, False),

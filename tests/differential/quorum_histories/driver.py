@@ -3,15 +3,23 @@
 from __future__ import annotations
 
 import time
+from contextlib import closing
 from dataclasses import dataclass, replace
 
 from kafkaproto.uuids import uuid_from_text
 from tests.differential.quorum_histories.cluster import Cluster
 from tests.differential.quorum_histories.connection import Connection
-from tests.differential.quorum_histories.requests import build_request
+from tests.differential.quorum_histories.requests import DESCRIBE_QUORUM, build_request
 from tests.differential.quorum_histories.settling import find_quiet_time
 from tests.differential.quorum_histories.state import State, read_node
-from tests.differential.quorum_histories.steps import CONDITION_AFTER, CONTROLLER_IDS, Action, Condition, Step
+from tests.differential.quorum_histories.steps import (
+    BROKER_ID,
+    CONDITION_AFTER,
+    CONTROLLER_IDS,
+    Action,
+    Condition,
+    Step,
+)
 from tests.differential.responses import Response
 
 # These times are multiples of the fetch timeout.
@@ -47,7 +55,7 @@ class Driver:
         self._voter_ids = list(CONTROLLER_IDS)
         self.state = self.settle()
         """The last settled state."""
-        assert self.state.leadership is not None, f"the cluster started without a leader: {self.state}"
+        assert self.state.is_settled, f"the new cluster does not settle: {self.state}"
         self._directory_ids = {
             int(node_id): uuid_from_text(text) for node_id, text in self.state.leadership.directory_ids.items()
         }
@@ -97,6 +105,12 @@ class Driver:
                 self.state = replace(state, is_settled=is_settled)
                 return self.state
             time.sleep(_POLL_INTERVAL * unit_s)
+
+    def let_broker_find_leader(self) -> None:
+        """Send DescribeQuorum through the broker, which then forwards to the leader instead of a former one."""
+        with closing(Connection(self._cluster.ports[BROKER_ID])) as connection:
+            connection.send(*DESCRIBE_QUORUM)
+            connection.receive(_PATIENCE * self._cluster.fetch_timeout_s)
 
     def close(self) -> None:
         for _, connection in self.open_requests.values():

@@ -84,10 +84,12 @@ def running_kafka(folder: Path, *, with_hops: bool) -> Iterator[KafkaCluster]:
         )
         for node in nodes.values():
             node.format()
-        for node in nodes.values():
-            stack.callback(node.kill)
-            node.launch()
-        for node in nodes.values():
-            node.wait_until_ready()
+        # A broker that fetches from a leader that never commits may lose the voter set when it truncates its log.
+        for node_ids in (CONTROLLER_IDS, [BROKER_ID]):
+            for node_id in node_ids:
+                stack.callback(nodes[node_id].kill)
+                nodes[node_id].launch()
+            for node_id in node_ids:
+                nodes[node_id].wait_until_ready()
         yield KafkaCluster(nodes, hops)
         assert not any(hop.fault for hop in hops.values()), "no request triggered the fault"

@@ -31,9 +31,11 @@ class SimulatedCluster:
 
 
 @contextmanager
-def running_mock(fetch_timeout_ms: int) -> Iterator[SimulatedCluster]:
+def running_mock(leader_id: int, fetch_timeout_ms: int) -> Iterator[SimulatedCluster]:
+    # The first voter leads.
+    voter_ids = sorted(CONTROLLER_IDS, key=lambda node_id: node_id != leader_id)
     with running_cluster(
-        nodes=[f"{node_id}={NEWEST_RELEASE}/vanilla" for node_id in (*CONTROLLER_IDS, BROKER_ID)],
+        nodes=[f"{node_id}={NEWEST_RELEASE}/vanilla" for node_id in (*voter_ids, BROKER_ID)],
         voters=CONTROLLER_IDS,
         cluster_id=CLUSTER_ID,
         broker_listen=f"{HOST}:0",

@@ -17,10 +17,11 @@ from tests.differential.quorum_histories.comparison import (
     StateDifference,
 )
 from tests.differential.quorum_histories.state import SILENT, State
-from tests.differential.quorum_histories.steps import Action, Step
+from tests.differential.quorum_histories.steps import BROKER_ID, Action, Step
 from tests.differential.quorum_histories.transcript import Transcript
-from tests.differential.responses import Response
+from tests.differential.responses import Response, is_closed
 
+_VOTER_CHANGES = (Action.ADD_VOTER, Action.REMOVE_VOTER)
 _WRITTEN_ASPECTS = {Action.REGISTER: REGISTRATIONS, Action.UNREGISTER: REGISTRATIONS, Action.UPDATE_FEATURE: FEATURES}
 
 
@@ -50,6 +51,20 @@ class Moment:
     def is_sent_to_paused_node(self, number: int) -> bool:
         return self.list_states_before(number)[0].nodes[self.get_step(number).node].reachability == SILENT
 
+    def find_deposed_leader(self, number: int) -> int | None:
+        """Return the leader that a step's request may reach just after its removal, or at the end of its pause."""
+        node_id = self.get_step(number).node
+        states = self.list_states_before(number)
+        if self.is_sent_to_paused_node(number):
+            before_pause = next(state for state in states if state.nodes[node_id].reachability != SILENT)
+            return node_id if before_pause.leader_id == node_id else None
+        leader_id = states[0].leader_id
+        is_just_removed = any(
+            step.action == Action.REMOVE_VOTER and step.subject == leader_id
+            for step in self.list_unsettled_steps_before(number)
+        )
+        return leader_id if is_just_removed and node_id in (leader_id, BROKER_ID) else None
+
     def has_waited_for_election(self, number: int) -> bool:
         """Return whether Kafka has elected a leader since the last settled state before a step."""
         before = self.list_states_before(number)[0].leadership
@@ -65,25 +80,35 @@ def _get_error(response: Response) -> int | None:
 def deposed_leader_rejects(difference: Difference, moment: Moment) -> bool:
     """A node's controller learns a moment late that it no longer leads, and until then rejects invalid writes itself.
 
-    That moment follows the node's removal, and the end of its pause.
+    Afterwards it responds with NOT_CONTROLLER, which a broker hides by asking the next leader.
     """
     if not isinstance(difference, ResponseDifference):
         return False
-    number = difference.step_number
-    node_id = moment.get_step(number).node
-    last_seen = next(state for state in moment.list_states_before(number) if state.nodes[node_id].features is not None)
-    is_just_removed = any(
-        step.action == Action.REMOVE_VOTER and step.subject == node_id
-        for step in moment.list_unsettled_steps_before(number)
-    )
+    step = moment.get_step(difference.step_number)
+    deposed_id = moment.find_deposed_leader(difference.step_number)
     errors = {_get_error(difference.kafka), _get_error(difference.mock)}
-    return (
-        last_seen.leader_id == node_id
-        and (is_just_removed or moment.is_sent_to_paused_node(number))
-        and len(errors) == 2
-        and ErrorCode.NOT_CONTROLLER in errors
-        and not errors & {ErrorCode.NONE, None}
-    )
+    if deposed_id is None or len(errors) == 1 or None in errors:
+        return False
+    if step.node == BROKER_ID:
+        # Only a request about the deposed leader can be valid for one leader and not for the other.
+        return step.subject == deposed_id and ErrorCode.INVALID_REQUEST in errors
+    return ErrorCode.NOT_CONTROLLER in errors and ErrorCode.NONE not in errors
+
+
+def broker_keeps_a_deposed_leader(difference: Difference, moment: Moment) -> bool:
+    """If a deposed leader has rejected a write, the broker goes on forwarding to it, which only voter changes show."""
+    if not isinstance(difference, ResponseDifference):
+        return False
+    step = moment.get_step(difference.step_number)
+    errors = {_get_error(difference.kafka), _get_error(difference.mock)}
+    if step.node != BROKER_ID or step.action not in _VOTER_CHANGES or ErrorCode.NOT_LEADER_OR_FOLLOWER not in errors:
+        return False
+    for outcome in reversed(moment.transcript.outcomes[: difference.step_number - 1]):
+        for number, response in outcome.responses.items():
+            earlier = moment.get_step(number)
+            if earlier.node == BROKER_ID and earlier.action not in _VOTER_CHANGES and not is_closed(response):
+                return _get_error(response) != ErrorCode.NONE and moment.find_deposed_leader(number) is not None
+    return False
 
 
 def response_depends_on_the_winner(difference: Difference, moment: Moment) -> bool:
@@ -125,6 +150,7 @@ def _is_undecided(number: int, moment: Moment) -> bool:
 
 RACES: tuple[Callable[[Difference, Moment], bool], ...] = (
     deposed_leader_rejects,
+    broker_keeps_a_deposed_leader,
     response_depends_on_the_winner,
     pause_leaves_a_write_in_doubt,
 )

@@ -20,7 +20,9 @@ from tests.differential.quorum_histories.driver import Driver, Outcome
 from tests.differential.quorum_histories.mock_cluster import SimulatedCluster, running_mock
 from tests.differential.quorum_histories.races import Moment, find_race
 from tests.differential.quorum_histories.state import State
+from tests.differential.quorum_histories.steps import BROKER_ID
 from tests.differential.quorum_histories.transcript import Transcript
+from tests.differential.responses import is_closed
 
 FETCH_TIMEOUTS_MS = (40, 400)
 """The mock's fetch timeout in each attempt. On a busy machine, the first can expire between two steps."""
@@ -56,7 +58,10 @@ def replay(transcript: Transcript, fetch_timeouts_ms: Sequence[int] = FETCH_TIME
     for fetch_timeout_ms in fetch_timeouts_ms:
         report = Report(transcript, fetch_timeout_ms)
         try:
-            with running_mock(fetch_timeout_ms) as cluster, closing(Driver(cluster)) as driver:
+            with (
+                running_mock(transcript.initial_state.leader_id, fetch_timeout_ms) as cluster,
+                closing(Driver(cluster)) as driver,
+            ):
                 _Replay(cluster, driver, report).run()
         except (ValueError, FaultNotTriggeredError) as error:
             report.differences.append(f"after step {report.compared_steps}, the mock raised {error!r}")
@@ -77,8 +82,6 @@ class _Replay:
     def run(self) -> None:
         transcript = self._report.transcript
         kafka_before = transcript.initial_state
-        if self._driver.state.leader_id != kafka_before.leader_id:
-            self._elect(kafka_before.leader_id)
         for number, kafka in enumerate(transcript.outcomes, start=1):
             mock_before = self._driver.state
             mock = self._driver.run(kafka.step)
@@ -86,6 +89,8 @@ class _Replay:
             differences: list[Difference] = [*compare_responses(kafka.responses, mock.responses)]
             if kafka.state is not None:
                 differences += self._follow_election(kafka_before, kafka.state, mock_before)
+                if self._driver.state.leader_id != moment.mock_leader_id and _has_broker_waited(mock, moment):
+                    self._driver.let_broker_find_leader()
                 differences += compare_states(kafka.state, self._driver.state)
                 kafka_before = kafka.state
             self._note(differences, kafka, moment)
@@ -98,18 +103,15 @@ class _Replay:
         Any voter with a complete log may win, and a busy machine can cause an election at any time.
         """
         mock = self._driver.state
-        if kafka.leader_id is None or mock.leader_id is None:
+        if mock.leadership is None or kafka.leader_id not in mock.leadership.voters:
             return []
         has_mock_elected = _has_new_epoch(mock_before, mock)
         if mock.leader_id != kafka.leader_id or (_has_new_epoch(kafka_before, kafka) and not has_mock_elected):
-            self._elect(kafka.leader_id)
+            self._cluster.elect(kafka.leader_id)
+            self._driver.settle()
         if has_mock_elected and not _has_new_epoch(kafka_before, kafka):
             return [StateDifference("election", None, kafka=False, mock=True)]
         return []
-
-    def _elect(self, node_id: int) -> None:
-        self._cluster.elect(node_id)
-        self._driver.settle()
 
     def _note(self, differences: list[Difference], kafka: Outcome, moment: Moment) -> None:
         self._report.compared_steps = moment.step_number
@@ -119,6 +121,16 @@ class _Replay:
                 self._report.races.append(f"{text} (accepted as a race: {race})")
             else:
                 self._report.differences.append(text)
+
+
+def _has_broker_waited(outcome: Outcome, moment: Moment) -> bool:
+    """Return whether a forwarded request has waited for this step's election, so that the broker knows its winner."""
+    return any(
+        moment.get_step(number).node == BROKER_ID
+        and not is_closed(response)
+        and (number < moment.step_number or moment.list_unsettled_steps_before(number))
+        for number, response in outcome.responses.items()
+    )
 
 
 def _has_new_epoch(before: State, after: State) -> bool:

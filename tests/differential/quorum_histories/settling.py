@@ -11,6 +11,8 @@ _QUIET_WITH_LEADER = 0.2
 """Nodes publish a write shortly after its response, so they may still agree on the earlier state."""
 _QUIET_WITHOUT_MAJORITY = 1.5
 """A leader that has resigned names itself for up to one fetch timeout."""
+_QUIET_WITH_DOOMED_LEADER = 3.0
+"""A leader that has lost its majority or its vote resigns within half of this time, or never."""
 _QUIET_WITH_MAJORITY = 6.0
 """The nodes should elect a leader, unless their logs have other voters than the last leader reported."""
 
@@ -27,7 +29,9 @@ def find_quiet_time(
     has_majority = 2 * len(set(voter_ids) & set(running_ids)) > len(voter_ids)
     if state.leader_id is None:
         return _QUIET_WITH_MAJORITY if has_majority else _QUIET_WITHOUT_MAJORITY
-    if has_majority and not has_open_requests and _all_follow_leader(state, running_ids):
+    if not has_majority or state.leader_id not in voter_ids:
+        return _QUIET_WITH_DOOMED_LEADER
+    if not has_open_requests and _all_follow_leader(state, running_ids):
         return _QUIET_WITH_LEADER
     return None
 
@@ -38,8 +42,7 @@ def _all_follow_leader(state: State, running_ids: Collection[int]) -> bool:
     controller_ids = set(running_ids) - {BROKER_ID}
     controllers = [state.nodes[node_id] for node_id in controller_ids]
     return (
-        state.leader_id in leader.leadership.voters
-        and set(running_ids) <= {*leader.leadership.voters, *leader.leadership.observers}
+        set(running_ids) <= {*leader.leadership.voters, *leader.leadership.observers}
         and controller_ids <= set(leader.registrations)
         and all(state.nodes[node_id].features == leader.features for node_id in running_ids)
         and all(node.controller_id == state.leader_id for node in controllers)
