@@ -38,11 +38,13 @@ _FIRST_CONTROLLER_ID = 3000
 
 _DROPPED_PROPERTY = re.compile(
     r".*\.class(\.name)?|(kafka\.)?metrics?\.reporters|security\.providers|remote\.log\.storage\.system\.enable"
+    r"|zookeeper\..*"
 )
-"""Matches the properties of a real node's file that are dropped because they load classes.
+"""Matches the properties of a real node's file that are dropped because they load classes, or name ZooKeeper.
 
 Such a class may be missing here, or may act on the real cluster's resources, as a remote storage plugin does. An
-authorizer would deny every request, because the node's listener does not authenticate clients.
+authorizer would deny every request, because the node's listener does not authenticate clients. A controller that
+migrates from ZooKeeper would take over the cluster that it finds there.
 """
 
 _DESCRIPTION = """\
@@ -110,7 +112,7 @@ def build_parser() -> argparse.ArgumentParser:
         metavar="FILE",
         type=Path,
         help="a server.properties; its roles, listeners, quorum and log.dirs are replaced, the "
-        "directories that it names are never opened, and its classes are not loaded",
+        "directories and the ZooKeeper that it names are never used, and its classes are not loaded",
     )
     return parser
 

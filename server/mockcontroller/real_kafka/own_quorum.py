@@ -12,11 +12,14 @@ from mockcontroller.real_kafka.process import NodeFailedError, random_uuid, rese
 from mockcontroller.real_kafka.quorum_member import FIRST_RELEASE_WITH_DYNAMIC_QUORUM, JoiningNode, Quorum
 
 ADDRESS_FILE = "own-quorum-address"
-"""The file in the first data directory that has the controller's address. Only a `FirstController` writes it."""
+"""The file in the first data directory that has the controller's address, as ``ID@HOST:PORT`` if the quorum is static.
+
+Only a `FirstController` writes it.
+"""
 
 
 class FirstController(JoiningNode):
-    """The only initial voter of a new quorum, which is dynamic if the release allows that.
+    """The only initial voter of a new quorum, which is dynamic if its first release allows that.
 
     ``data_dirs`` must be empty, or come from an earlier start of this class. The controller then resumes that quorum,
     by default at the same port, where the other nodes look for it. Any other data raises ``ValueError``, because its
@@ -36,9 +39,10 @@ class FirstController(JoiningNode):
         port: int = 0,
         expect_cluster_id: str | None = None,
     ) -> None:
-        stored_port = _read_stored_port(data_dirs)
+        is_new_quorum_static = parse_version(version) < FIRST_RELEASE_WITH_DYNAMIC_QUORUM
+        stored_port, is_static = _read_earlier_start(data_dirs) or (0, is_new_quorum_static)
         address = Address("127.0.0.1", port or stored_port or reserve_port())
-        if parse_version(version) >= FIRST_RELEASE_WITH_DYNAMIC_QUORUM:
+        if not is_static:
             found_by = ("controller.quorum.bootstrap.servers", str(address))
         else:
             found_by = ("controller.quorum.voters", f"{node_id}@{address}")
@@ -59,15 +63,19 @@ class FirstController(JoiningNode):
     def format(self) -> None:
         """Format the directories that are not formatted yet, and store the controller's address in the first."""
         super().format()
-        (self._data_directories[0] / ADDRESS_FILE).write_text(f"{self.bootstrap}\n")
+        (self._data_directories[0] / ADDRESS_FILE).write_text(f"{self.quorum.found_by[1]}\n")
 
 
-def _read_stored_port(data_dirs: Sequence[Path]) -> int | None:
-    """Return the port of the earlier start, or ``None`` for empty directories. Raises ``ValueError`` for other data."""
+def _read_earlier_start(data_dirs: Sequence[Path]) -> tuple[int, bool] | None:
+    """Return the port of the earlier start and whether its quorum is static, or ``None`` for empty directories.
+
+    Raises ``ValueError`` for other data.
+    """
     if data_dirs and (data_dirs[0] / ADDRESS_FILE).exists():
         path = data_dirs[0] / ADDRESS_FILE
         try:
-            return Address.parse(path.read_text().strip()).port
+            voter_id, _, address = path.read_text().strip().rpartition("@")
+            return Address.parse(address).port, bool(voter_id)
         except ValueError as error:
             raise ValueError(f"{path}: {error}") from None
     for directory in data_dirs:

@@ -45,8 +45,15 @@ def test_a_release_before_3_9_has_a_static_quorum(configure):
     assert node.properties()["controller.quorum.voters"] == f"3000@{node.bootstrap}"
 
 
-def test_the_voters_of_a_config_are_not_used(configure, tmp_path):
-    (tmp_path / "server.properties").write_text("controller.quorum.voters=1@kafka.example:9093\n")
+@pytest.mark.usefixtures("earlier_start")
+def test_a_static_quorum_stays_static_on_a_later_release(configure, tmp_path):
+    (tmp_path / "data" / ADDRESS_FILE).write_text("7@127.0.0.1:40123\n")
+    assert configure("--data-dir", "data").properties()["controller.quorum.voters"] == "7@127.0.0.1:40123"
+
+
+@pytest.mark.parametrize("line", ["controller.quorum.voters=1@kafka.example:9093", "zookeeper.connect=kafka.example"])
+def test_the_hosts_of_a_config_are_not_used(configure, tmp_path, line):
+    (tmp_path / "server.properties").write_text(line)
     assert "kafka.example" not in str(configure("--config", "server.properties").properties())
 
 
