@@ -18,6 +18,7 @@ from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
+from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
@@ -36,14 +37,15 @@ from mockcontroller.failure_points.admin.stale_cases import (
     warn_of_omitted_advisories,
 )
 from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS, build_cases
+from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS, FaultSpec, build_cases
 from mockcontroller.failure_points.cases.pairs import sample_pairs
-from mockcontroller.failure_points.cases.points import BaselineRequest, Case, number_requests
+from mockcontroller.failure_points.cases.points import BaselineRequest, Case, Point, number_requests
 from mockcontroller.failure_points.process.client_result import check_success, format_failure
 from mockcontroller.failure_points.process.client_under_test import AsyncLibraryError, Command
 from mockcontroller.failure_points.report.case_runs import CaseRuns
 from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report, Result
+from mockcontroller.options.api_names import api_keys
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
@@ -139,7 +141,7 @@ class _Trial:
         """Run the baseline, and then all cases concurrently."""
         self._monitor.show_stage("without faults")
         requests, judge = await _retry_in_other_library(self._run_baseline)
-        cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests)
+        cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests, partial(_select_requests, requests))
         if self._settings.pairs:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
         check_stale_cases(cases, requests, self._settings.timeout)
@@ -272,6 +274,14 @@ class _Trial:
                 nursery.start_soon(slot.release_when_idle, cluster.received)
                 yield cluster
                 nursery.cancel_scope.cancel()
+
+
+def _select_requests(requests: Sequence[BaselineRequest], spec: FaultSpec) -> Sequence[BaselineRequest]:
+    """Return the client's requests, or for a fault at Envelope, the Envelopes in which brokers forward them."""
+    if spec.api != "Envelope":
+        return requests
+    forwarded = [request for request in requests if request.at_broker and api_keys()[request.point.api] in FORWARDED]
+    return [BaselineRequest(Point(spec.api, nth), "NOT_CONTROLLER") for nth in range(1, len(forwarded) + 1)]
 
 
 async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedRequest]) -> list[BaselineRequest]:
