@@ -56,7 +56,8 @@ class QuorumCheck:
 
     def _get_seconds_left(self) -> float:
         node = self._state
-        if not node.leads:
+        # Kafka checks no quorum of one voter, even if the leader has removed itself and that voter is down.
+        if not node.leads or len(node.voter_ids) == 1:
             return float("inf")
 
         contact_times = sorted(map(self._get_last_contact_time, node.voter_ids))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from kafkaproto.messages import AlterPartitionReassignmentsResponse
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import ACKNOWLEDGE_ERROR_CODE, ERROR_CODE, leads_to_error
@@ -40,6 +41,9 @@ class InjectedErrorBuilder(ErrorResponseBuilder):
         # An item's error belongs in the innermost results. If there are none, it goes on this level.
         if self._is_item_error:
             self.fill_items(result, requested=requested)
+            if isinstance(result.struct, AlterPartitionReassignmentsResponse):
+                # Kafka replaces the default of this API's message, which is empty.
+                result.struct.error_message = None
             if carries_error(result.struct, self.code):
                 return
         super().fill(result, requested=requested)

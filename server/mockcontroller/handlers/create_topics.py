@@ -140,7 +140,7 @@ def _check_request(node: NodeState, timeout_ms: int, candidates: Sequence[Creata
     if not node.is_active:
         return node.not_controller()
     if sum(_count_partitions(node, topic) for topic in candidates) > PARTITIONS_MAX:
-        return ErrorCode.POLICY_VIOLATION, f"one request may create {PARTITIONS_MAX} partitions"
+        return ErrorCode.POLICY_VIOLATION, f"one request may not ask for more than {PARTITIONS_MAX} partitions"
     return None
 
 

@@ -184,6 +184,19 @@ async def test_removed_voter_withholds_its_vote_from_a_voter_that_lacks_the_remo
         assert quorum.raft.leader_id == NO_LEADER
 
 
+async def test_leader_that_removes_itself_from_two_voters_waits_for_the_other(autojump_clock):
+    async with running_voters() as quorum:
+        await remove_voter(quorum[1], 3)
+        await quorum.kill(2)
+        assert await remove_voter(quorum[1], 1) == ErrorCode.REQUEST_TIMED_OUT
+        await trio.sleep(SETTLING_S)
+        assert await list_observer_ids(quorum) == [1, 3]
+
+        await quorum.start(2)
+        await trio.sleep(SETTLING_S)
+        assert quorum.raft.leader_id == 2
+
+
 async def test_added_voter_can_restore_the_majority(autojump_clock):
     async with running_voters() as quorum:
         directory_id = get_directory_id(quorum[1], 2)

@@ -204,8 +204,10 @@ class History:
         )
         if raft.leader_id == NO_LEADER:
             assert not (has_majority and has_candidate)
+        elif not has_majority:
+            assert len(longest.voter_ids) == 1, "only a leader that has removed itself from two voters waits forever"
+            return
         else:
-            assert has_majority
             assert raft.leader_id in alive
         if raft.leader is None:
             await self._check_without_running_leader()
