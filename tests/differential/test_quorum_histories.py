@@ -19,6 +19,7 @@ from tests.differential.quorum_histories.transcript import DIRECTORY, Transcript
 @pytest.mark.parametrize("history", FIXED_HISTORIES, ids=lambda history: history.name)
 def test_mock_has_the_results_of_kafka(history):
     transcript = record(history, DIRECTORY)
+    assert transcript.crash is None
     assert load_transcript(DIRECTORY / f"{history.name}.json") == transcript
 
     report = replay(transcript)

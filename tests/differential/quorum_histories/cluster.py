@@ -8,6 +8,8 @@ from typing import Protocol
 from tests.differential.quorum_histories.steps import Fault
 
 HOST = "127.0.0.1"
+FORWARDING_TIMEOUT = 2.5
+"""How many fetch timeouts the broker waits for a paused controller. Kafka's default of 30 s would slow each history."""
 
 
 class Cluster(Protocol):

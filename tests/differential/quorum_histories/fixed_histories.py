@@ -170,7 +170,10 @@ def follower_is_paused(leader, first, _second):
         Step(Action.PAUSE, first),
         _unregister_at(first),
         _unregister_at(leader),
+        # A real leader may halt if a paused voter is removed, and then answers its BeginQuorumEpoch.
+        Step(Action.RESUME, first),
         Step(Action.REMOVE_VOTER, leader, first),
+        Step(Action.PAUSE, first),
         Step(Action.ADD_VOTER, leader, first),
         Step(Action.RESUME, first),
         Step(Action.ADD_VOTER, leader, first),

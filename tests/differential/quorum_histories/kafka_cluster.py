@@ -8,24 +8,24 @@ from collections.abc import Iterator, Mapping
 from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
-from tests.differential.quorum_histories.cluster import HOST
+from tests.differential.quorum_histories.cluster import FORWARDING_TIMEOUT, HOST
 from tests.differential.quorum_histories.faulty_hop import FaultyHop, running_hop
 from tests.differential.quorum_histories.state import RESPONDS, read_node
 from tests.differential.quorum_histories.steps import BROKER_ID, CONTROLLER_IDS, Fault
 from tests.interop.real_kafka import RealBroker, RealController, RealNode, Voter, random_uuid, reserve_port, wait_until
 from tests.releases import NEWEST
 
+_FETCH_TIMEOUT_MS = 2000
 _PROPERTIES = {
     "controller.quorum.election.timeout.ms": "1000",  # Kafka's default, which RealController would halve
-    # A broker keeps forwarding to a paused leader for this long, by default for 30 s.
-    "controller.socket.timeout.ms": "5000",
+    "controller.socket.timeout.ms": str(round(FORWARDING_TIMEOUT * _FETCH_TIMEOUT_MS)),
 }
 
 
 class KafkaCluster:
     """Implements `Cluster` with signals."""
 
-    fetch_timeout_s = 2.0
+    fetch_timeout_s = _FETCH_TIMEOUT_MS / 1000
 
     def __init__(self, nodes: Mapping[int, RealNode], hops: Mapping[int, FaultyHop]) -> None:
         self._nodes = nodes
@@ -68,11 +68,14 @@ def running_kafka(folder: Path, *, with_hops: bool) -> Iterator[KafkaCluster]:
         voters = [
             Voter(node_id, hops[node_id].port if with_hops else port, random_uuid()) for node_id, port in ports.items()
         ]
+        # Nodes of another test may still dial one of these ports, and must not join.
+        cluster_id = random_uuid()
         nodes: dict[int, RealNode] = {
             voter.node_id: RealController(
                 NEWEST,
                 voter.node_id,
                 voters=voters,
+                cluster_id=cluster_id,
                 port=ports[voter.node_id],
                 properties=_PROPERTIES | {"advertised.listeners": f"CONTROLLER://{HOST}:{voter.port}"},
                 folder=folder / str(voter.node_id),

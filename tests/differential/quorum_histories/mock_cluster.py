@@ -6,9 +6,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from mockcontroller import MockCluster, running_cluster
-from tests.differential.quorum_histories.cluster import HOST
+from tests.differential.quorum_histories.cluster import FORWARDING_TIMEOUT, HOST
 from tests.differential.quorum_histories.steps import BROKER_ID, CONTROLLER_IDS, Fault
-from tests.interop.real_kafka import CLUSTER_ID
 from tests.releases import NEWEST_RELEASE
 
 
@@ -37,8 +36,8 @@ def running_mock(leader_id: int, fetch_timeout_ms: int) -> Iterator[SimulatedClu
     with running_cluster(
         nodes=[f"{node_id}={NEWEST_RELEASE}/vanilla" for node_id in (*voter_ids, BROKER_ID)],
         voters=CONTROLLER_IDS,
-        cluster_id=CLUSTER_ID,
         broker_listen=f"{HOST}:0",
         controller_quorum_fetch_timeout_ms=fetch_timeout_ms,
+        controller_socket_timeout_ms=round(FORWARDING_TIMEOUT * fetch_timeout_ms),
     ) as mock:
         yield SimulatedCluster(mock, fetch_timeout_ms)

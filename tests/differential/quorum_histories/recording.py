@@ -10,7 +10,8 @@ from pathlib import Path
 
 from tests.differential.quorum_histories.driver import Driver
 from tests.differential.quorum_histories.kafka_cluster import running_kafka
-from tests.differential.quorum_histories.steps import LEADER, Step
+from tests.differential.quorum_histories.state import UNREACHABLE
+from tests.differential.quorum_histories.steps import LEADER, Condition, Step
 from tests.differential.quorum_histories.transcript import Transcript
 
 
@@ -32,10 +33,25 @@ def record(history: History, directory: Path) -> Transcript:
     ):
         initial_state = driver.state
         outcomes = []
+        crash = None
         for step in history.choose_steps(driver):
             node_id = driver.state.leader_id if step.node == LEADER else step.node
             assert node_id is not None, f"{history.name}: Kafka has no leader for {step.action}"
-            outcomes.append(driver.run(replace(step, node=node_id)))
-    transcript = Transcript(history.name, initial_state, outcomes, round(time.monotonic() - start, 3))
+            outcome = driver.run(replace(step, node=node_id))
+            if halted_ids := _list_halted_nodes(driver):
+                crash = f"Kafka's nodes {halted_ids} halted at step {len(outcomes) + 1} ({outcome.step})"
+                break
+            outcomes.append(outcome)
+    transcript = Transcript(history.name, initial_state, outcomes, round(time.monotonic() - start, 3), crash)
     transcript.save(directory)
     return transcript
+
+
+def _list_halted_nodes(driver: Driver) -> list[int]:
+    if driver.state.is_settled:
+        return []
+    return [
+        node_id
+        for node_id, node in driver.state.nodes.items()
+        if node.reachability == UNREACHABLE and driver.conditions[node_id] == Condition.RUNNING
+    ]

@@ -49,7 +49,8 @@ class Report:
             f" {self.transcript.seconds:.1f} s on Kafka, {self.seconds:.2f} s on the mock"
             f" (fetch timeout {self.fetch_timeout_ms} ms)"
         )
-        return "\n  ".join([summary, *self.differences, *self.races])
+        crashes = [self.transcript.crash] if self.transcript.crash else []
+        return "\n  ".join([summary, *self.differences, *self.races, *crashes])
 
 
 def replay(transcript: Transcript, fetch_timeouts_ms: Sequence[int] = FETCH_TIMEOUTS_MS) -> Report:

@@ -22,7 +22,6 @@ from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from tests.differential.quorum_histories.cluster import HOST
 from tests.differential.quorum_histories.steps import Action, Step
 from tests.differential.steps import View, build_controller_registration, build_topic_creation
-from tests.interop.real_kafka import CLUSTER_ID
 
 DESCRIBE_QUORUM = (
     DescribeQuorumRequest(topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData(partition_index=0)])]),
@@ -30,6 +29,7 @@ DESCRIBE_QUORUM = (
 )
 _TIMEOUT_MS = 30_000
 _TOPIC = "orders"
+_NO_VIEW = View(cluster_id="")
 
 
 def build_request(
@@ -40,7 +40,7 @@ def build_request(
     match step.action:
         case Action.ADD_VOTER:
             return AddRaftVoterRequest(
-                cluster_id=CLUSTER_ID,
+                cluster_id=None,
                 timeout_ms=_TIMEOUT_MS,
                 voter_id=subject,
                 voter_directory_id=directory_ids[subject],
@@ -48,9 +48,9 @@ def build_request(
             ), 0
         case Action.REMOVE_VOTER:
             directory_id = directory_ids[subject]
-            return RemoveRaftVoterRequest(cluster_id=CLUSTER_ID, voter_id=subject, voter_directory_id=directory_id), 0
+            return RemoveRaftVoterRequest(cluster_id=None, voter_id=subject, voter_directory_id=directory_id), 0
         case Action.REGISTER:
-            return build_controller_registration(subject).message(View(CLUSTER_ID)), 0
+            return build_controller_registration(subject).message(_NO_VIEW), 0
         case Action.UNREGISTER:
             return UnregisterControllerRequest(controller_id=subject), 0
         case Action.UPDATE_FEATURE:
@@ -61,7 +61,7 @@ def build_request(
             return DESCRIBE_QUORUM
         case Action.CREATE_TOPIC:
             # Later versions return the topic's configs, which are not the subject here.
-            return build_topic_creation(_TOPIC, subject).message(View(CLUSTER_ID)), 4
+            return build_topic_creation(_TOPIC, subject).message(_NO_VIEW), 4
         case Action.REASSIGN:
             partition = ReassignablePartition(partition_index=0, replicas=[subject])
             topic = ReassignableTopic(name=_TOPIC, partitions=[partition])

@@ -21,6 +21,8 @@ class Transcript:
     initial_state: State
     outcomes: list[Outcome]
     seconds: float
+    crash: str | None = None
+    """Why the history ended early, if a real node halted by itself. That step has no outcome."""
 
     def save(self, directory: Path) -> None:
         directory.mkdir(parents=True, exist_ok=True)
@@ -38,7 +40,7 @@ def load_transcript(path: Path) -> Transcript:
         )
         for outcome in data["outcomes"]
     ]
-    return Transcript(data["name"], _parse_state(data["initial_state"]), outcomes, data["seconds"])
+    return Transcript(**data | {"initial_state": _parse_state(data["initial_state"]), "outcomes": outcomes})
 
 
 def _parse_step(data: dict) -> Step:
