@@ -30,16 +30,21 @@ FETCH_TIMEOUTS_MS = (40, 400)
 _LASTING_ASPECTS = {"leader", "voters", REGISTRATIONS, FEATURES}
 """Once one of these differs, later steps would only repeat the difference."""
 
+_LEADER_IS_NO_VOTER = "Kafka's leader is not a voter, a defect whose effects the mock omits (docs/reference/limits.md)"
+
 
 @dataclass(slots=True)
 class Report:
-    """The account of a replay. ``seconds`` includes the mock's start, and all attempts."""
+    """The account of a replay. ``notes`` name the accepted races, and why it has ended early.
+
+    ``seconds`` includes the mock's start, and all attempts.
+    """
 
     transcript: Transcript
     fetch_timeout_ms: int
     compared_steps: int = 0
     differences: list[str] = field(default_factory=list)
-    races: list[str] = field(default_factory=list)
+    notes: list[str] = field(default_factory=list)
     seconds: float = 0.0
 
     def __str__(self) -> str:
@@ -50,7 +55,7 @@ class Report:
             f" (fetch timeout {self.fetch_timeout_ms} ms)"
         )
         crashes = [self.transcript.crash] if self.transcript.crash else []
-        return "\n  ".join([summary, *self.differences, *self.races, *crashes])
+        return "\n  ".join([summary, *self.differences, *self.notes, *crashes])
 
 
 def replay(transcript: Transcript, fetch_timeouts_ms: Sequence[int] = FETCH_TIMEOUTS_MS) -> Report:
@@ -97,6 +102,10 @@ class _Replay:
             self._note(differences, kafka, moment)
             if any(isinstance(found, StateDifference) and found.aspect in _LASTING_ASPECTS for found in differences):
                 return
+            leadership = kafka.state and kafka.state.leadership
+            if leadership and kafka.state.leader_id not in leadership.voters:
+                self._report.notes.append(f"the comparison ends at step {number}: {_LEADER_IS_NO_VOTER}")
+                return
 
     def _follow_election(self, kafka_before: State, kafka: State, mock_before: State) -> list[Difference]:
         """Let the winner of Kafka's election lead the mock. Return a difference if only the mock has held one.
@@ -119,7 +128,7 @@ class _Replay:
         for difference in differences:
             text = f"step {moment.step_number} ({kafka.step}): {difference}"
             if race := find_race(difference, moment):
-                self._report.races.append(f"{text} (accepted as a race: {race})")
+                self._report.notes.append(f"{text} (accepted as a race: {race})")
             else:
                 self._report.differences.append(text)
 
