@@ -7,6 +7,7 @@ fork*, a Kafka build with the patch for KAFKA-20295, keeps the registration and 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from typing import Any
@@ -268,7 +269,14 @@ class ClusterAdmin(RequestRouter):
             if is_first_send and has_verifier:
                 final_codes.difference_update(retried_once)
 
-            await self._send(message, response_class, deadline, results_field)
+            try:
+                await self._send(message, response_class, deadline, results_field)
+            except AdminError as error:
+                if error.code == ErrorCode.NOT_LEADER_OR_FOLLOWER and self._endpoint_type == BROKERS:
+                    # A broker forwards voter changes to a former leader until DescribeQuorum shows it the new one.
+                    with suppress(ClientError):
+                        await self._read_quorum(deadline)
+                raise
 
         try:
             await self._call_with_retries(attempt, final=final_codes, writes=find_written_api(message))

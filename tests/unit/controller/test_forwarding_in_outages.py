@@ -3,6 +3,7 @@
 import pytest
 import trio
 
+from kafkaproto.client import AdminClient
 from kafkaproto.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     DescribeQuorumRequest,
@@ -39,6 +40,13 @@ async def test_voter_change_reaches_the_former_leader_until_describe_quorum_is_f
         described = await broker.send(DescribeQuorumResponse, DESCRIBE_QUORUM, kind="broker")
         assert described.topics[0].partitions[0].leader_id == 2
         assert (await broker.send(RemoveRaftVoterResponse, removal, kind="broker")).error_code == ErrorCode.NONE
+
+
+async def test_admin_client_gets_a_voter_change_past_a_broker_that_asks_the_former_leader():
+    async with arunning_cluster(**OPTIONS) as cluster, AdminClient(bootstrap_servers=cluster.bootstrap_server) as admin:
+        cluster.fault("RemoveRaftVoter", elect=2)
+        await admin.remove_raft_voter(3, get_directory_id(get_peer(cluster, 1), 3))
+        assert cluster.cluster.state.voter_ids == (1, 2)
 
 
 @pytest.mark.parametrize(("options", "wait_s"), [({}, 30), ({"controller_socket_timeout_ms": 5000}, 5)])
