@@ -142,7 +142,8 @@ class CommitPipeline:
 
     def follow(self, high_watermark: int) -> None:
         """Replay the records that another leader has committed."""
-        self._replay_until(high_watermark, self._state.committed, self._state.pending)
+        self._replay_until(high_watermark, self._state.committed)
+        self._replay_until(high_watermark, self._state.pending)
         self._queue.notify_commit()
 
     def replicate(self, end_offset: int) -> None:
@@ -185,18 +186,14 @@ class CommitPipeline:
             waiter = self._waiters.popleft()
             waiter.on_committed()
 
-    def _replay_until(self, end_offset: int, *images: Image) -> None:
-        """Replay the batches that the images lack up to ``end_offset``, and stop the controller if that fails.
-
-        The image with the lowest end offset comes first.
+    def _replay_until(self, end_offset: int, image: Image) -> None:
+        """Replay the batches that the image lacks up to ``end_offset``, and stop the controller if that fails.
 
         The log has already accepted these batches, so a failure means that it and the images disagree for good.
         """
         try:
-            for batch in self.log.between(images[0].end_offset, end_offset):
-                for image in images:
-                    if image.end_offset == batch.base_offset:
-                        image.replay(batch)
+            for batch in self.log.between(image.end_offset, end_offset):
+                image.replay(batch)
         except Exception as error:
             # Raising is not enough: the caller may be a request, whose exceptions are contained.
             self._queue.abort(error)

@@ -98,7 +98,7 @@ def test_upgrade_verdict_expands_to_name_the_blocking_controller(page):
 def test_leader_is_replaced_after_its_kill_button_is_clicked(page):
     leader_row = wait_for_text(page, "#nodes tr", "leader")
     leader_row.find_element(By.XPATH, ".//button[text()='Kill']").click()
-    wait_for_text(page, "#nodes tr", "killed")
+    wait_for_text(page, "#nodes tr", "down")
     wait_for_text(page, "#nodes tr", "leader")
 
 
