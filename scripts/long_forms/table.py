@@ -86,7 +86,7 @@ FORMS = (
         command="python -m tests.differential.quorum_histories --count {COUNT} --seed={KAFKAPROTO_SEED}",
         defaults={"COUNT": "30"},
         needs=(LINUX, *KAFKA),
-        duration="half an hour on busy cores",
+        duration="20 minutes",
     ),
     Form(
         name="histories",

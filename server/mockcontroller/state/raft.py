@@ -128,6 +128,8 @@ class Raft:
         self._voted_for = voted_for
         """The remote candidate that got the vote in this epoch."""
         self._members: dict[int, Member] = {}
+        self._last_leader_id = NO_LEADER
+        """The leader of this epoch, even if it has ended."""
         self._log_ends: dict[int, int] = {}
         """The log end offset of each node that has ended."""
         self._directories = dict(directories or {})
@@ -361,6 +363,9 @@ class Raft:
         if is_restart:
             member.replicate(max(self._log_ends.pop(node_id, 0), self.high_watermark))
             self._handle_return(member)
+        if self.leader_id == NO_LEADER and node_id == self._last_leader_id:
+            # The nodes that still name this one learn from it that it no longer leads.
+            self._announce_leader()
 
     def leave(self, member: Member) -> None:
         """Remove a stopping node. If it is the leader, the quorum is left without one."""
@@ -490,7 +495,7 @@ class Raft:
         if epoch != self.epoch:
             self._voted_for = None
         self.epoch = self.epoch + 1 if epoch is None else epoch
-        self.leader_id = leader_id
+        self.leader_id = self._last_leader_id = leader_id
         self.remote_leader_api_versions = None
         self.has_resigned = False
 

@@ -160,6 +160,17 @@ async def test_restarted_node_has_no_metadata_until_there_is_a_leader(autojump_c
         assert await quorum[2].list_controller_ids() == [1, 2, 3, STALE_ID]
 
 
+async def test_observer_names_its_dead_leader_until_that_node_restarts(autojump_clock):
+    async with running_voters() as quorum:
+        await remove_voter(quorum[1], 3)
+        await quorum.kill(1)
+        await quorum.kill(2)
+        await trio.sleep(SETTLING_S)
+        assert (await describe_cluster(quorum[3])).controller_id == 1
+        await quorum.start(1)
+        assert (await describe_cluster(quorum[3])).controller_id == NO_LEADER
+
+
 async def test_removal_of_a_needed_voter_times_out_and_ends_the_majority(autojump_clock):
     async with running_voters() as quorum:
         await quorum.kill(3)
