@@ -111,10 +111,11 @@ def test_state_reports_a_killed_node(port: ControlPortClient) -> None:
 
 
 def test_controller_can_be_paused_resumed_and_stopped(port: ControlPortClient) -> None:
-    port.start_cluster(nodes="1=4.4,2=4.4,3=4.4")
+    cluster = port.start_cluster(nodes=NODES)
+    path = f"/clusters/{cluster['id']}"
     for action, runs, paused in [("pause", True, True), ("resume", True, False), ("stop", False, False)]:
-        assert port.request("POST", f"/clusters/1/nodes/3/{action}").status == 200
-        node = port.request("GET", "/clusters/1/state").body["nodes"][-1]
+        assert port.request("POST", f"{path}/nodes/3002/{action}").status == 200
+        node = port.request("GET", f"{path}/state").body["nodes"][-1]
         assert (node["runs"], node["paused"]) == (runs, paused)
 
 

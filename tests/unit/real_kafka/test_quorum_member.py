@@ -38,10 +38,8 @@ def test_a_static_quorum_is_found_by_its_voters() -> None:
 
 
 def test_without_a_leader_there_is_nothing_to_join() -> None:
-    with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
+    with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", killed="3001,3002") as cluster:
         address = cluster.nodes[3000].bootstrap
-        cluster.kill(3001)
-        cluster.kill(3002)
         with pytest.raises(NodeFailedError, match="cannot find the leader"):
             find_quorum(address)
 
