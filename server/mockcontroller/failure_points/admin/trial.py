@@ -6,7 +6,7 @@ test. The *baseline* is the two runs without faults.
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -14,11 +14,11 @@ from typing import TYPE_CHECKING, Any, TypeVar
 import trio
 
 from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
-from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
@@ -45,7 +45,7 @@ from mockcontroller.failure_points.process.client_under_test import AsyncLibrary
 from mockcontroller.failure_points.report.case_runs import CaseRuns
 from mockcontroller.failure_points.report.monitor import Monitor
 from mockcontroller.failure_points.report.results import Report, Result
-from mockcontroller.options.api_names import api_keys
+from mockcontroller.options.api_names import is_forwarded
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
@@ -167,6 +167,7 @@ class _Trial:
     ) -> Report:
         warnings = [
             *self._list_warnings(),
+            *_warn_of_unmatched_faults(self._settings.faults or "", requests),
             *warn_of_advisories(advisories.results),
             *warn_of_omitted_advisories(advisories.not_run),
             *warn_of_late_reads([*runs.results, *advisories.results], requests),
@@ -280,8 +281,18 @@ def _select_requests(requests: Sequence[BaselineRequest], spec: FaultSpec) -> Se
     """Return the client's requests, or for a fault at Envelope, the Envelopes in which brokers forward them."""
     if spec.api != "Envelope":
         return requests
-    forwarded = [request for request in requests if request.at_broker and api_keys()[request.point.api] in FORWARDED]
+    forwarded = [request for request in requests if request.at_broker and is_forwarded(request.point.api)]
     return [BaselineRequest(Point(spec.api, nth), "NOT_CONTROLLER") for nth in range(1, len(forwarded) + 1)]
+
+
+def _warn_of_unmatched_faults(faults: str, requests: Sequence[BaselineRequest]) -> Iterator[str]:
+    """Yield a warning for each entry of ``--faults`` that names a request, but has selected no case."""
+    for entry in faults.split(","):
+        if "@" in entry:
+            try:
+                build_cases(entry, requests, partial(_select_requests, requests))
+            except OptionError as error:
+                yield str(error)
 
 
 async def _describe_baseline(cluster: Cluster, requests: Sequence[ReceivedRequest]) -> list[BaselineRequest]:

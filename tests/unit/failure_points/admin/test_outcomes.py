@@ -187,6 +187,25 @@ def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
     assert "unregistration failed" in report.wrong[0].output
 
 
+def test_lost_response_to_the_brokers_envelope_is_a_false_failure() -> None:
+    def unregister_through_broker(cluster: MockCluster) -> None:
+        with blocking.AdminClient(bootstrap_servers=cluster.bootstrap_server) as admin:
+            admin.unregister_controller(9990)
+
+    report = every_fault(
+        unregister_through_broker, register=STALE_CONTROLLERS, broker_listen="127.0.0.1:0", faults="drop=after@Envelope"
+    )
+    assert [result.outcome for result in report.wrong] == [Outcome.FALSE_FAILURE]
+    assert not report.warnings
+
+
+def test_fault_that_matches_no_request_is_reported_beside_one_that_does() -> None:
+    faults = "drop=before@UnregisterController#1,drop=after@Envelope"
+    report = every_fault(unregister_first, register=STALE_CONTROLLERS, faults=faults)
+    (warning,) = report.warnings
+    assert "drop=after@Envelope: matches no request" in warning
+
+
 async def test_monitor_gets_the_progress_before_and_after_a_case(autojump_clock):
     options = mock_options({"register": STALE_CONTROLLERS})
     settings = AdminSettings(faults="drop=before@UnregisterController")
