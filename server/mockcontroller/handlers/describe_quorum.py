@@ -8,8 +8,8 @@ Errors, in this order:
 
 The response has the voters at the log end, the high watermark and the leader's log end offset. Local followers are
 caught up, unless they lag. Other nodes are listed with their last fetch from this leader. Non-voters are observers
-until their session expires. So is a voter's node after its metadata directory was replaced, since it has a new
-directory id.
+until their session expires. A voter's node is an observer too after its metadata directory was replaced, since it has a
+new directory id.
 
 A simulated voter acknowledges every record, so it is reported like a local follower, unless it is a static voter
 without a registration. Other voters that neither run nor fetch have -1 for offset and times.

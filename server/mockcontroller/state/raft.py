@@ -64,7 +64,10 @@ class Lag(NamedTuple):
 
 
 class Pause:
-    """One pause of a node. ``broker_endpoints`` are those of its broker role, if it has one."""
+    """One pause of a node. A timer compares these objects to tell its own pause from a later one.
+
+    ``broker_endpoints`` are those of the node's broker role, if it has one.
+    """
 
     def __init__(self, broker_endpoints: tuple[Endpoint, ...] | None) -> None:
         self.broker_endpoints = broker_endpoints
