@@ -45,6 +45,7 @@ from kafkaproto.client.errors import (
     NotReadyError,
     OutcomeUnknownError,
     ProtocolError,
+    ThrottledError,
     UnsupportedByServerError,
 )
 from kafkaproto.client.sasl_mechanisms import PasswordCredentials, SaslCredentials, TokenCredentials
@@ -120,6 +121,7 @@ __all__ = [
     "SaslCredentials",
     "SecurityProtocol",
     "Synonym",
+    "ThrottledError",
     "TokenCredentials",
     "TopicDescription",
     "UnsupportedByServerError",

@@ -4,14 +4,17 @@ Shortly before a SASL session expires, the next request is preceded by reauthent
 for another, the connection closes instead. A response's length is checked first, and memory is allocated only for bytes
 that have arrived.
 
+After a response with a throttle time, nothing is sent for that long (KIP-219). The node has muted the connection, and
+would execute a waiting request later, even after its call has failed.
+
 An error, timeout or cancellation during an exchange closes the connection, since the next bytes might belong to an
 earlier response. The caller reconnects and retries.
 """
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
-from contextlib import suppress
+from collections.abc import AsyncIterator, Awaitable, Callable
+from contextlib import asynccontextmanager, suppress
 from functools import partial
 from typing import TypeVar, cast
 
@@ -23,15 +26,17 @@ from kafkaproto.client.errors import (
     TIMED_OUT,
     AdminError,
     AuthenticationError,
+    ConfigError,
     ConnectionClosedError,
     ConnectionLostError,
     ProtocolError,
+    ThrottledError,
     UnsupportedByServerError,
 )
 from kafkaproto.client.tls import raise_refusal
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import record_request
-from kafkaproto.errors import DecodeError, UnsupportedVersionError
+from kafkaproto.errors import DecodeError, EncodeError, UnsupportedVersionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.classes import class_of
@@ -91,6 +96,9 @@ class Connection:
         # On trio's clock. Authentication is never due without credentials, and due immediately with them.
         self._reauthenticate_at = float("inf") if self._config.login is None else float("-inf")
         self._may_reauthenticate_at = float("-inf")
+        self._throttled_until = float("-inf")
+        self._throttle_time_ms = 0
+        self._is_retired = False
         self.has_answered = False
         """Whether the node has responded to a request after the handshake."""
 
@@ -103,10 +111,10 @@ class Connection:
     async def handshake(self, deadline: float = float("inf")) -> NodeApiVersions:
         """Negotiate API versions, and authenticate if needed.
 
-        Raises ``AdminError``, ``AuthenticationError``, ``ConnectionLostError``, ``ProtocolError``, or
-        ``UnsupportedByServerError`` if there is no common version of ApiVersions.
+        Raises ``AdminError``, ``AuthenticationError``, ``ConnectionLostError``, ``ProtocolError``,
+        ``ThrottledError``, or ``UnsupportedByServerError`` if there is no common version of ApiVersions.
         """
-        async with self._lock:
+        async with self._take_turn(deadline):
             self._versions = await self._negotiate_versions(deadline)
             await self._authenticate(deadline)
             return self._versions
@@ -169,8 +177,9 @@ class Connection:
 
         Without ``version``, the request is sent in the highest common version.
 
-        Raises ``UnsupportedByServerError`` before anything is sent, ``UnsupportedVersionError`` for a field that the
-        version lacks, ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
+        Before anything is sent, it raises ``UnsupportedByServerError``, ``UnsupportedVersionError`` for a field that
+        the version lacks, ``ConfigError`` for a value that can't be encoded, or ``ThrottledError``. It also raises
+        ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
         require_matching_types(message, answer)
         if version is None:
@@ -178,7 +187,7 @@ class Connection:
         else:
             self.require_version(type(message), version)
 
-        async with self._lock:
+        async with self._take_turn(deadline):
             await self._authenticate(deadline)
             response = await self._exchange(message, version, deadline, answer)
         self.has_answered = True
@@ -196,6 +205,12 @@ class Connection:
         self.closed = True
         await trio.aclose_forcefully(self._stream)
 
+    async def retire(self) -> None:
+        """Close the connection as soon as no request is in flight, so that no response is lost."""
+        self._is_retired = True
+        if not self._lock.locked():
+            await self.aclose()
+
     async def close_if_stale(self) -> None:
         """Close an idle connection that the peer has closed, so that no request is lost on it."""
         # A TLS stream wraps the socket's stream.
@@ -204,6 +219,25 @@ class Connection:
         # Kafka sends nothing without a request, so a readable idle socket has reached its end.
         if is_idle and isinstance(transport, trio.SocketStream) and transport.socket.is_readable():
             await self.aclose()
+
+    @asynccontextmanager
+    async def _take_turn(self, deadline: float) -> AsyncIterator[None]:
+        """Hold the lock, once the connection is not throttled."""
+        while True:
+            async with self._lock:
+                if self.closed or trio.current_time() >= self._throttled_until:
+                    try:
+                        yield
+                    finally:
+                        if self._is_retired:
+                            await self.aclose()
+                    return
+            # The lock is free meanwhile, since another task may have an earlier deadline.
+            await trio.sleep_until(min(self._throttled_until, deadline))
+            if trio.current_time() >= deadline:
+                reason = f"this client exceeds a quota and must send nothing for {self._throttle_time_ms / 1000:g} s"
+                raise ThrottledError(self.address, reason)
+            await self.close_if_stale()
 
     async def _authenticate(self, deadline: float) -> None:
         """Authenticate, unless the session is still valid."""
@@ -248,16 +282,19 @@ class Connection:
         correlation_id = self._next_correlation_id
         self._next_correlation_id = (correlation_id + 1) % _CORRELATION_ID_LIMIT
         # Encoded before anything is sent, so that a message which can't be encoded leaves the connection usable.
-        request_frame = self._schema_set.encode_request(
-            message, version, correlation_id=correlation_id, client_id=self._config.client_id
-        )
+        try:
+            request_frame = self._schema_set.encode_request(
+                message, version, correlation_id=correlation_id, client_id=self._config.client_id
+            )
+        except EncodeError as error:
+            raise ConfigError(error.path, f"{api} can't be sent: {error.reason}") from error
         record_request(message)
 
         try:
             request_deadline = trio.current_time() + self._config.request_timeout_ms / 1000
             with trio.fail_at(min(deadline, request_deadline)):
                 response_frame = await self._send_and_receive(request_frame, api)
-            return self._decode(
+            response = self._decode(
                 response_frame, api_key, version, correlation_id=correlation_id, api=api, response_class=response_class
             )
         except BaseException as error:
@@ -267,6 +304,10 @@ class Connection:
             if isinstance(error, ProtocolError):
                 error.api = api
             raise
+
+        self._throttle_time_ms = getattr(response, "throttle_time_ms", 0)
+        self._throttled_until = trio.current_time() + self._throttle_time_ms / 1000
+        return response
 
     async def _send_and_receive(self, frame: bytes, api: str) -> bytes:
         """Send a request frame, and return the response frame with its length prefix."""

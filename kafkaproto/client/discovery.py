@@ -79,6 +79,11 @@ class Discovery:
         """Close all connections."""
         await self.pool.aclose()
 
+    async def rebootstrap(self) -> None:
+        """Start again from the bootstrap addresses (KIP-1102). They must still lead to the same cluster."""
+        self.book.record_nodes(())
+        await self.pool.retire_all()
+
     async def connect(self, address: Address, deadline: float) -> Connection:
         """Connect to an address. Raises ``ClusterIdError`` if it leads to another cluster."""
 

@@ -163,6 +163,10 @@ class NoLeaderError(NotReadyError):
     """The node at ``address`` reports no active controller."""
 
 
+class ThrottledError(NotReadyError):
+    """The node at ``address`` throttles this client beyond the call's deadline. The request was not sent."""
+
+
 class ProtocolError(ClientError):
     """The node at ``address`` sent an invalid response."""
 

@@ -46,6 +46,11 @@ class ConnectionPool:
         for connection in connections:
             await connection.aclose()
 
+    async def retire_all(self) -> None:
+        """Close each connection once it is idle. The next request to its address resolves the host name again."""
+        for connection in list(self._connections.values()):
+            await connection.retire()
+
     async def refresh(self, deadline: float) -> None:
         """Repeat the handshake on each open connection, and close those whose node does not respond in time.
 

@@ -5,6 +5,7 @@ bootstrap servers sends them to any broker, which forwards them.
 
 A lost connection or a retriable error is retried until the call's deadline. A write whose response was lost, or that
 got NOT_CONTROLLER or a timeout, may still be committed: any later error of that call has ``outcome_unknown`` set.
+A retry waits while the node throttles the client, and after REBOOTSTRAP_REQUIRED it begins at a bootstrap address.
 """
 
 from __future__ import annotations
@@ -39,6 +40,7 @@ from kafkaproto.client.errors import (
     NodeUnreachableError,
     NotReadyError,
     ProtocolError,
+    ThrottledError,
 )
 from kafkaproto.client.leader import LeaderFinder
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
@@ -223,6 +225,7 @@ class RequestRouter:
         backoff_s = self._config.retry_backoff_ms / 1000
         has_lost_response = False
         is_outcome_unknown = False
+        last_error: ClientError | None = None
         book = self._discovery.book
 
         try:
@@ -235,6 +238,8 @@ class RequestRouter:
                     book.explain(error)
                     if isinstance(error, AdminError):
                         error.after_lost_connection = has_lost_response
+                        if error.code == ErrorCode.REBOOTSTRAP_REQUIRED:
+                            await self._discovery.rebootstrap()
                     await self._discovery.pool.check_sasl(error)
 
                     if may_have_written(error, writes):
@@ -243,7 +248,9 @@ class RequestRouter:
                         raise
                     if isinstance(error, ConnectionLostError) and error.api not in SETUP_APIS:
                         has_lost_response = True
-                    last_error = error
+                    # A throttled attempt has sent nothing, so the last response still gives the cause.
+                    if last_error is None or not isinstance(error, ThrottledError):
+                        last_error = error
 
                 if trio.current_time() + backoff_s >= deadline:
                     raise DeadlineError(timeout_s, last_error) from last_error
@@ -329,7 +336,9 @@ def _require_trio() -> None:
 def is_retriable(error: ClientError, final: Collection[int] = ()) -> bool:
     """Return whether a retry may succeed after this error. Error codes in ``final`` count as not retriable."""
     if isinstance(error, AdminError):
-        return error.retriable and error.code not in final
+        # Kafka does not count REBOOTSTRAP_REQUIRED as retriable, since a retry must go to a bootstrap address.
+        may_succeed = error.retriable or error.code == ErrorCode.REBOOTSTRAP_REQUIRED
+        return may_succeed and error.code not in final
     return isinstance(error, NodeUnreachableError | NotReadyError)
 
 

@@ -133,6 +133,16 @@ def test_configs_are_added_from_a_file(nodes: Cluster, tmp_path: Path) -> None:
     assert list_changes(nodes.controller) == [(ConfigResourceType.BROKER, "", [("a", SET, "1"), ("b", SET, "[x],y")])]
 
 
+def test_value_too_long_for_the_protocol_is_an_error_and_nothing_is_sent(nodes: Cluster, tmp_path: Path) -> None:
+    file = tmp_path / "add.properties"
+    file.write_text("a=" + "x" * 50_000)
+    code, _, err = run(*nodes.at_controller, "--broker-defaults", "--alter", "--add-config-file", str(file))
+    assert code == 1
+    assert "configs[0].value: IncrementalAlterConfigs can't be sent: a string of 50000 bytes, more than 32767" in err
+    assert "xxx" not in err
+    assert list_changes(nodes.controller) == []
+
+
 def test_rejection_shows_the_servers_reason_but_no_value(nodes: Cluster) -> None:
     """Kafka's own tool repeats the values from the command line (C8)."""
     nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response(
