@@ -17,6 +17,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.bench import (
+    admin_client,
     backlog,
     batches,
     clusters,
@@ -43,6 +44,7 @@ from tests.bench.rows import Row
 _PARTS = (
     "codec",
     record_batches.PART,
+    admin_client.PART,
     "start",
     "server",
     "clusters",
@@ -76,6 +78,7 @@ def main() -> int:
         print(f"{row.what:<72} {figures}  {row.unit}{comparison}", flush=True)
     more_targets = (
         *record_batches.TARGETS,
+        *admin_client.TARGETS,
         *inspection.TARGETS,
         *explain_usage.TARGETS,
         *planner.TARGETS,
@@ -106,6 +109,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from codec.measure_rows(rounds)
     if record_batches.PART in parts:
         yield from record_batches.measure_rows(rounds)
+    if admin_client.PART in parts:
+        yield from admin_client.measure_rows()
     if "start" in parts:
         yield from starting.measure_rows()
         yield from compilation.measure_rows()
