@@ -4,9 +4,10 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import IntEnum
+from functools import cache
 from typing import TypeVar
 
-from kafkaproto.client.argument_types import convert_value
+from kafkaproto.client.argument_types import Converter
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 
@@ -40,8 +41,7 @@ class AclBinding:
         host: str = "*",
         pattern_type: PatternType | str = PatternType.LITERAL,
     ) -> None:
-        _set_fields(self, resource_name=resource_name, principal=principal, host=host)
-        _set_enum_fields(self, resource_type, operation, permission, pattern_type)
+        _set_fields(self, resource_type, resource_name, principal, operation, permission, host, pattern_type)
 
 
 @dataclass(frozen=True, slots=True, init=False)
@@ -71,38 +71,46 @@ class AclBindingFilter:
         host: str | None = None,
         pattern_type: PatternType | str = PatternType.ANY,
     ) -> None:
-        _set_fields(self, resource_name=resource_name, principal=principal, host=host)
-        _set_enum_fields(self, resource_type, operation, permission, pattern_type)
+        _set_fields(self, resource_type, resource_name, principal, operation, permission, host, pattern_type)
 
 
-def _set_enum_fields(
-    instance: object, resource_type: int | str, operation: int | str, permission: int | str, pattern_type: int | str
+def _set_fields(
+    acl: object,
+    resource_type: int | str,
+    resource_name: str | None,
+    principal: str | None,
+    operation: int | str,
+    permission: int | str,
+    host: str | None,
+    pattern_type: int | str,
 ) -> None:
-    """Store the values as enum members.
+    """Initialize the frozen fields, with the enums as members.
 
     An ACL that the caller builds then equals the same ACL from the server, and works as a key into the results.
     """
-    _set_fields(
-        instance,
-        resource_type=_parse_member("resource_type", resource_type, AclResourceType),
-        operation=_parse_member("operation", operation, AclOperation),
-        permission=_parse_member("permission", permission, AclPermission),
-        pattern_type=_parse_member("pattern_type", pattern_type, PatternType),
-    )
-
-
-def _set_fields(instance: object, **values: object) -> None:
-    """Initialize fields of a frozen dataclass."""
-    for name, value in values.items():
-        object.__setattr__(instance, name, value)
+    set_field = object.__setattr__
+    set_field(acl, "resource_type", _parse_member("resource_type", resource_type, AclResourceType))
+    set_field(acl, "resource_name", resource_name)
+    set_field(acl, "principal", principal)
+    set_field(acl, "operation", _parse_member("operation", operation, AclOperation))
+    set_field(acl, "permission", _parse_member("permission", permission, AclPermission))
+    set_field(acl, "host", host)
+    set_field(acl, "pattern_type", _parse_member("pattern_type", pattern_type, PatternType))
 
 
 def _parse_member(name: str, value: int | str, enum: type[E]) -> E:
     """Convert a member, its name or its code to a member of ``enum``. ``name`` is the field that errors report."""
-    member_or_name: E | str = convert_value(name, value, enum | str)
+    if type(value) is enum:
+        return value
+    member_or_name: E | str = _build_converter(enum).convert(name, value)
     if not isinstance(member_or_name, str):
         return member_or_name
     try:
         return enum[member_or_name.upper()]
     except KeyError:
         raise ConfigError(name, f"expected one of {', '.join(enum.__members__)}, got {value!r}") from None
+
+
+@cache
+def _build_converter(enum: type[IntEnum]) -> Converter:
+    return Converter(enum | str)

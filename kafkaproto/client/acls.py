@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
-from dataclasses import astuple, fields
+from dataclasses import fields
 from enum import IntEnum
 from functools import partial
-from typing import Any, TypeVar
+from operator import attrgetter
+from typing import TypeVar
 
 from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
 from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.connection import Connection, check
-from kafkaproto.client.errors import AdminError, ClientError, ConfigError, OutcomeUnknownError, ProtocolError
-from kafkaproto.client.item_calls import ItemAdmin, ItemResult, find_error
+from kafkaproto.client.errors import AdminError, ClientError, ConfigError, OutcomeUnknownError
+from kafkaproto.client.item_calls import ItemAdmin, find_error
 from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
@@ -28,14 +30,26 @@ from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, Del
 from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
 
 E = TypeVar("E", bound=IntEnum)
-K = TypeVar("K")
-V = TypeVar("V")
+F = TypeVar("F", DescribeAclsRequest, DeleteAclsFilter)
 
 _Selector = AclBinding | AclBindingFilter
 
 # Kafka closes the connection for UNKNOWN, and fails the whole request for an ACL with a filter's value.
 _INVALID_IN_FILTERS = ("UNKNOWN",)
 _INVALID_IN_ACLS = (*_INVALID_IN_FILTERS, "ANY", "MATCH")
+_ENUM_FIELDS = ("resource_type", "operation", "permission", "pattern_type")
+_ACL_ORDER = attrgetter(*(field.name for field in fields(AclBinding)))
+
+
+def _index_members(enum: type[E]) -> Mapping[int, E]:
+    """Return the members by code. As in Kafka's client, a code of a later release maps to UNKNOWN."""
+    return defaultdict(lambda: enum["UNKNOWN"], {member.value: member for member in enum})
+
+
+_RESOURCE_TYPES = _index_members(AclResourceType)
+_OPERATIONS = _index_members(AclOperation)
+_PERMISSIONS = _index_members(AclPermission)
+_PATTERN_TYPES = _index_members(PatternType)
 
 
 class AclsAdmin(ItemAdmin):
@@ -54,11 +68,10 @@ class AclsAdmin(ItemAdmin):
 
         async def send(
             connection: Connection, pending: Sequence[AclBinding], deadline: float
-        ) -> Mapping[AclBinding, AdminError | None]:
+        ) -> Sequence[AdminError | None]:
             request = CreateAclsRequest(creations=[_build_creation(acl) for acl in pending])
             response = await connection.request(request, CreateAclsResponse, deadline)
-            errors = [find_error(api, result, connection) for result in response.results]
-            return _pair_by_position(api, pending, errors, connection)
+            return [find_error(api, result, connection) for result in response.results]
 
         # Creating an ACL again succeeds, so a retry needs no verification.
         results = await self._call_for_items(api, bindings, send, writes=True)
@@ -91,12 +104,10 @@ class AclsAdmin(ItemAdmin):
 
         async def send(
             connection: Connection, pending: Sequence[_Selector], deadline: float
-        ) -> Mapping[_Selector, Sequence[AclBinding] | AdminError]:
-            wire_filters = [DeleteAclsFilter(**_build_filter_fields(selector)) for selector in pending]
-            request = DeleteAclsRequest(filters=wire_filters)
+        ) -> Sequence[Sequence[AclBinding] | AdminError]:
+            request = DeleteAclsRequest(filters=[_build_filter(DeleteAclsFilter, selector) for selector in pending])
             response = await connection.request(request, DeleteAclsResponse, deadline)
-            deletions = [_convert_deletion(api, result, connection) for result in response.filter_results]
-            return _pair_by_position(api, pending, deletions, connection)
+            return [_convert_deletion(api, result, connection) for result in response.filter_results]
 
         results = await self._call_for_items(api, selectors, send, writes=True)
 
@@ -109,32 +120,22 @@ class AclsAdmin(ItemAdmin):
 
     async def _read_acls(self, selector: _Selector, deadline: float) -> Sequence[AclBinding]:
         connection = await self._connect_for_writing(deadline)
-        request = DescribeAclsRequest(**_build_filter_fields(selector))
+        request = _build_filter(DescribeAclsRequest, selector)
         response = await connection.request(request, DescribeAclsResponse, deadline)
         check("DescribeAcls", response.error_code, response.error_message, connection)
 
-        acls: list[AclBinding] = []
-        for resource in response.resources:
-            acls.extend(_convert_acl(resource, entry) for entry in resource.acls)
-        return _sort_acls(acls)
+        acls = [_convert_acl(resource, entry) for resource in response.resources for entry in resource.acls]
+        return sorted(acls, key=_ACL_ORDER)
 
 
-def _reject_enum_values(argument: str, selectors: Iterable[_Selector], invalid_names: Collection[str]) -> None:
+def _reject_enum_values(argument: str, selectors: Sequence[_Selector], invalid_names: Collection[str]) -> None:
     """Raise ``ConfigError`` for ``argument`` if a selector has an enum member with one of these names."""
-    for selector in selectors:
-        for field in fields(selector):
-            value = getattr(selector, field.name)
-            if isinstance(value, IntEnum) and value.name in invalid_names:
-                raise ConfigError(argument, f"the {field.name} of an {type(selector).__name__} can't be {value.name}")
-
-
-def _pair_by_position(api: str, items: Sequence[K], results: Sequence[V], connection: Connection) -> dict[K, V]:
-    """Map each item to its result. These responses identify an item only by its position."""
-    if len(results) != len(items):
-        error = ProtocolError(connection.address, f"{api} has {len(results)} results for {len(items)} items")
-        error.api = api
-        raise error
-    return dict(zip(items, results, strict=True))
+    for field in _ENUM_FIELDS:
+        members = list(map(attrgetter(field), selectors))
+        for member in set(members):
+            if member.name in invalid_names:
+                class_name = type(selectors[members.index(member)]).__name__
+                raise ConfigError(argument, f"the {field} of an {class_name} can't be {member.name}")
 
 
 def _build_creation(acl: AclBinding) -> AclCreation:
@@ -149,53 +150,45 @@ def _build_creation(acl: AclBinding) -> AclCreation:
     )
 
 
-def _build_filter_fields(selector: _Selector) -> dict[str, Any]:
-    """Return the filter fields that DescribeAcls and DeleteAcls share, as keyword arguments."""
-    return {
-        "resource_type_filter": selector.resource_type,
-        "resource_name_filter": selector.resource_name,
-        "pattern_type_filter": selector.pattern_type,
-        "principal_filter": selector.principal,
-        "host_filter": selector.host,
-        "operation": selector.operation,
-        "permission_type": selector.permission,
-    }
+def _build_filter(filter_class: type[F], selector: _Selector) -> F:
+    """Build the filter of DescribeAcls or DeleteAcls, which have the same fields."""
+    return filter_class(
+        resource_type_filter=selector.resource_type,
+        resource_name_filter=selector.resource_name,
+        pattern_type_filter=selector.pattern_type,
+        principal_filter=selector.principal,
+        host_filter=selector.host,
+        operation=selector.operation,
+        permission_type=selector.permission,
+    )
 
 
 def _convert_deletion(
     api: str, result: DeleteAclsFilterResult, connection: Connection
 ) -> Sequence[AclBinding] | AdminError:
     """Return the ACLs that one filter deleted, or the first error in its result."""
-    # An authorizer may fail to delete one of the matches.
-    parts: list[ItemResult] = [result, *result.matching_acls]
-    for part in parts:
-        if error := find_error(api, part, connection):
+    if error := find_error(api, result, connection):
+        return error
+    acls = []
+    for match in result.matching_acls:
+        # An authorizer may fail to delete one of the matches.
+        if error := find_error(api, match, connection):
             return error
-    # A match holds the fields of both the resource and the entry.
-    return _sort_acls(_convert_acl(resource=match, entry=match) for match in result.matching_acls)
+        # A match holds the fields of both the resource and the entry.
+        acls.append(_convert_acl(match, match))
+    acls.sort(key=_ACL_ORDER)
+    return acls
 
 
 def _convert_acl(
     resource: DescribeAclsResource | DeleteAclsMatchingAcl, entry: AclDescription | DeleteAclsMatchingAcl
 ) -> AclBinding:
     return AclBinding(
-        resource_type=_find_member(AclResourceType, resource.resource_type),
-        resource_name=resource.resource_name,
-        principal=entry.principal,
-        operation=_find_member(AclOperation, entry.operation),
-        permission=_find_member(AclPermission, entry.permission_type),
-        host=entry.host,
-        pattern_type=_find_member(PatternType, resource.pattern_type),
+        _RESOURCE_TYPES[resource.resource_type],
+        resource.resource_name,
+        entry.principal,
+        _OPERATIONS[entry.operation],
+        _PERMISSIONS[entry.permission_type],
+        entry.host,
+        _PATTERN_TYPES[resource.pattern_type],
     )
-
-
-def _find_member(enum: type[E], code: int) -> E:
-    """Return the member with this code. As in Kafka's client, a code of a later release maps to UNKNOWN."""
-    try:
-        return enum(code)
-    except ValueError:
-        return enum["UNKNOWN"]
-
-
-def _sort_acls(acls: Iterable[AclBinding]) -> list[AclBinding]:
-    return sorted(acls, key=astuple)

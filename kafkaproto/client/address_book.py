@@ -89,6 +89,9 @@ class AddressBook:
 
     def record_nodes(self, nodes: tuple[Node, ...]) -> None:
         """Replace the registered nodes."""
+        if nodes == self.nodes:
+            # The cluster is described before each request to a particular node.
+            return
         self.nodes = nodes
         self._registered = {node.id: [node.address] for node in nodes}
         self._update_seeds()

@@ -7,13 +7,13 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import wraps
 from typing import Any, TypeVar, cast
 
-from kafkaproto.client.argument_types import convert_value, read_annotations
+from kafkaproto.client.argument_types import list_converters
 
 F = TypeVar("F", bound=Callable[..., Any])
 
 
 def check_arguments(method: F) -> F:
-    """Decorate an async method or a constructor, so that each argument passes through `convert_value`."""
+    """Decorate an async method or a constructor, so that each argument passes through its `Converter`."""
 
     @wraps(method)
     def construct(*args: object, **kwargs: object) -> None:
@@ -27,10 +27,10 @@ def check_arguments(method: F) -> F:
 
 
 def _call_converted(method: Callable[..., Any], args: Sequence[object], kwargs: Mapping[str, object]) -> Any:
-    annotations = read_annotations(method)
+    converters = list_converters(method)
 
     def convert(name: str, value: object) -> object:
-        return convert_value(name, value, annotations[name]) if name in annotations else value
+        return converters[name].convert(name, value) if name in converters else value
 
     # Surplus and unknown arguments are passed on, so that Python reports them.
     names = method.__code__.co_varnames[: method.__code__.co_argcount]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from operator import attrgetter
 
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, NotReadyError, UnsupportedByServerError, WrongRoleError
@@ -105,4 +106,4 @@ async def _read_metadata(connection: Connection, deadline: float) -> ClusterDesc
 
 
 def _sort_by_id(nodes: Iterable[Node]) -> tuple[Node, ...]:
-    return tuple(sorted(nodes, key=lambda node: node.id))
+    return tuple(sorted(nodes, key=attrgetter("id")))

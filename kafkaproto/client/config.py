@@ -9,7 +9,7 @@ from dataclasses import field as dataclass_field
 from pathlib import Path
 from typing import Any, Final
 
-from kafkaproto.client.argument_types import convert_fields, convert_value
+from kafkaproto.client.argument_types import Converter, convert_fields
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.librdkafka_names import add_java_names
 from kafkaproto.client.sasl_mechanisms import SaslCredentials
@@ -192,7 +192,7 @@ class ClientConfig:
         Unlike in `from_properties`, a value may be a number, a boolean or a path, and an unknown name raises
         ``ConfigError``.
         """
-        settings = convert_value("config", settings, Settings)
+        settings = Converter(Settings).convert("config", settings)
         for name in settings:
             if not _is_known_setting(name):
                 reason = "unknown setting; a mapping has Kafka's names, such as request.timeout.ms"
@@ -219,6 +219,8 @@ class ClientConfig:
 
 def format_value(value: str | float | bool | Path) -> str:
     """Format the value of a setting or config as text that Kafka parses."""
+    if type(value) is str:
+        return value
     if isinstance(value, bool):
         return str(value).lower()
     # Kafka rejects "60000.0" for an integer, but accepts "60000" for a double.

@@ -13,7 +13,7 @@ retried like all calls of `AdminClient`.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 
 from kafkaproto.client.arguments import check_arguments
@@ -46,6 +46,8 @@ _SOURCES_FIRST_VERSION = 1
 """DescribeConfigs 0 returns neither sources nor synonyms."""
 _TYPES_FIRST_VERSION = 1
 """Version 0 of ListConfigResources, then named ListClientMetricsResources, only lists subscriptions."""
+
+_ConfigValues = Mapping[str, str | int | float | bool | None]
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,30 +110,38 @@ class ConfigChange(_RedactedRepr):
     operation: ConfigOperation = ConfigOperation.SET
 
 
-def list_changes(values: Mapping[str, str | int | float | bool | None]) -> list[ConfigChange]:
-    """Return the changes that set these values, and that delete the configs whose value is ``None``."""
-    changes = []
-    for name, value in values.items():
-        if value is None:
-            changes.append(ConfigChange(name, None, ConfigOperation.DELETE))
-        else:
-            changes.append(ConfigChange(name, format_value(value)))
-    return changes
+def _build_changes(changes: Sequence[ConfigChange] | _ConfigValues) -> list[AlterableConfig]:
+    """Return the changes for a request. A mapping sets its values, and deletes the configs whose value is ``None``."""
+    if not isinstance(changes, Mapping):
+        return [
+            AlterableConfig(name=change.name, config_operation=change.operation, value=change.value)
+            for change in changes
+        ]
+    set_code, delete_code = int(ConfigOperation.SET), int(ConfigOperation.DELETE)
+    return [
+        AlterableConfig(name=name, config_operation=delete_code, value=None)
+        if value is None
+        else AlterableConfig(name=name, config_operation=set_code, value=format_value(value))
+        for name, value in changes.items()
+    ]
 
 
 def _to_resource(resource: Resource | str) -> Resource:
     return Resource(ConfigResourceType.TOPIC, resource) if isinstance(resource, str) else resource
 
 
-def redact_values(text: str, resource: Resource, changes: Sequence[ConfigChange]) -> str:
-    """Redact the values of sensitive and unknown configs that a server's error message repeats."""
-    from kafkaproto.secrets import HIDDEN, is_open
+def select_secret_names(names: Iterable[str], resource_type: ConfigResourceType) -> set[str]:
+    """Return the names of the sensitive and unknown configs among these."""
+    from kafkaproto.secrets import is_open
 
-    secrets = set()
-    for change in changes:
-        if change.value and change.value in text and not is_open(change.name, resource.type):
-            secrets.add(change.value)
+    return {name for name in names if not is_open(name, resource_type)}
 
+
+def redact_values(text: str, values: Iterable[str | None]) -> str:
+    """Redact the secret values that a server's error message repeats."""
+    from kafkaproto.secrets import HIDDEN
+
+    secrets = {value for value in values if value and value in text}
     # A value may be a prefix of another, so the longest is hidden first.
     for secret in sorted(secrets, key=len, reverse=True):
         # Only whole words are hidden, since a short value may also be part of an unrelated word.
@@ -202,8 +212,7 @@ class ConfigsAdmin(ClusterAdmin):
         """
         api = "IncrementalAlterConfigs"
         resource = _to_resource(resource)
-        if isinstance(changes, Mapping):
-            changes = list_changes(changes)
+        configs = _build_changes(changes)
 
         async def attempt(deadline: float) -> None:
             # The active controller can change any broker's configs, but only a node itself can change its loggers.
@@ -211,12 +220,7 @@ class ConfigsAdmin(ClusterAdmin):
             connection = await self._connect_for_configs(resource, deadline, at_own_node=at_own_node)
 
             wire_resource = AlterConfigsResource(
-                resource_type=resource.type,
-                resource_name=resource.name,
-                configs=[
-                    AlterableConfig(name=change.name, config_operation=change.operation, value=change.value)
-                    for change in changes
-                ],
+                resource_type=resource.type, resource_name=resource.name, configs=configs
             )
             request = IncrementalAlterConfigsRequest(resources=[wire_resource], validate_only=validate_only)
             response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
@@ -225,7 +229,9 @@ class ConfigsAdmin(ClusterAdmin):
                 raise ProtocolError(connection.address, f"{api} has no result for the resource")
             for result in response.responses:
                 if result.error_code:
-                    message = redact_values(result.error_message or "", resource, changes)
+                    secret_names = select_secret_names((config.name for config in configs), resource.type)
+                    secrets = (config.value for config in configs if config.name in secret_names)
+                    message = redact_values(result.error_message or "", secrets)
                     raise AdminError(api, result.error_code, message, connection.address)
 
         written_api = None if validate_only else api
@@ -266,7 +272,7 @@ class ConfigsAdmin(ClusterAdmin):
 
             response = await connection.request(request, ListConfigResourcesResponse, deadline)
             check(api, response.error_code, message=None, connection=connection)
-            return sorted(resource.resource_name for resource in response.config_resources)
+            return sorted([resource.resource_name for resource in response.config_resources])
 
         return await self._call_with_retries(attempt)
 
@@ -283,7 +289,7 @@ class ConfigsAdmin(ClusterAdmin):
                 connection = await self._connect_to_node(node, deadline)
                 response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
                 check("ListGroups", response.error_code, message=None, connection=connection)
-                group_ids.update(group.group_id for group in response.groups)
+                group_ids.update([group.group_id for group in response.groups])
             return sorted(group_ids)
 
         return await self._call_with_retries(attempt)

@@ -8,6 +8,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 
 TIMED_OUT = "timed out"
 """The ``reason`` of a `ConnectionLostError` whose response did not arrive in time."""
+_RETRIABLE_CODES = frozenset(code for code in ErrorCode if code.retriable)
 
 
 class ClientError(KafkaProtoError):
@@ -225,10 +226,7 @@ class AdminError(ClientError):
     @property
     def retriable(self) -> bool:
         """Whether a retry may succeed. An unknown error code is not retriable."""
-        try:
-            return ErrorCode(self.code).retriable
-        except ValueError:
-            return False
+        return self.code in _RETRIABLE_CODES
 
     def _describe(self) -> str:
         text = f"{self.name} ({self.code}) from {self.address}"

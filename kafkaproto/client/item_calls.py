@@ -9,7 +9,7 @@ from __future__ import annotations
 import copy
 from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Generic, Protocol, TypeVar
+from typing import Any, Generic, Protocol, TypeVar, cast
 
 from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import Connection
@@ -46,7 +46,7 @@ def find_error(api: str, result: ItemResult, connection: Connection) -> AdminErr
 class ItemResults(Generic[K, V]):
     """The results of a call about several items."""
 
-    by_item: dict[K, V | ClientError] = field(default_factory=dict)
+    by_item: dict[K, V | ClientError]
     """The final result or error of each item."""
     in_doubt: set[K] = field(default_factory=set)
     """The items that an attempt with an unknown outcome may have changed."""
@@ -59,20 +59,21 @@ class ItemAdmin(ClusterAdmin):
         self,
         api: str,
         items: Iterable[K],
-        send: Callable[[Connection, Sequence[K], float], Awaitable[Mapping[K, V | AdminError]]],
+        send: Callable[[Connection, Sequence[K], float], Awaitable[Sequence[V | ClientError]]],
         *,
         writes: bool,
         observation: Observation[Any] | None = None,
         connect: Callable[[float], Awaitable[Connection]] | None = None,
     ) -> ItemResults[K, V]:
-        """Call ``send`` with the pending items until each item has a result.
+        """Call ``send`` with the pending items until each item has a result. It returns their results in order.
 
         ``writes`` says whether the request changes state. ``observation`` is read before the first attempt. ``connect``
         chooses the node, by default the one that accepts changes.
         """
-        distinct_items = list(dict.fromkeys(items))
-        results: ItemResults[K, V] = ItemResults()
-        if not distinct_items:
+        # The placeholders fix the order of the results. Each is replaced before the call returns.
+        results: ItemResults[K, V] = ItemResults(cast("dict[K, V | ClientError]", dict.fromkeys(items)))
+        pending = list(results.by_item)
+        if not pending:
             return results
 
         connect_to_node = connect or self._connect_for_writing
@@ -80,16 +81,18 @@ class ItemAdmin(ClusterAdmin):
         has_lost_response = False
 
         async def attempt(deadline: float) -> None:
-            nonlocal has_lost_response
+            nonlocal pending, has_lost_response
             if observation is not None:
                 await observation.read(deadline)
             connection = await connect_to_node(deadline)
             if writes:
                 self._require_verified(connection)
 
-            pending = [item for item in distinct_items if item not in results.by_item]
             try:
                 received = await send(connection, pending, deadline)
+                if len(received) != len(pending):
+                    reason = f"{api} has {len(received)} results for {len(pending)} items"
+                    raise _build_protocol_error(api, reason, connection)
             except ClientError as error:
                 if may_have_written(error, written_api):
                     results.in_doubt.update(pending)
@@ -97,59 +100,66 @@ class ItemAdmin(ClusterAdmin):
                         has_lost_response = True
                 raise
 
-            for result in received.values():
-                if isinstance(result, AdminError):
-                    result.after_lost_connection = has_lost_response
-            missing_error = ProtocolError(connection.address, f"{api} has no result for an item of the request")
-            missing_error.api = api
-            _record_results(results, {item: received.get(item, missing_error) for item in pending}, written_api)
+            retriable = _record_results(results, pending, received, written_api, has_lost_response=has_lost_response)
+            pending = list(retriable)
+            if retriable:
+                # The router must see an error that leaves the outcome open, if there is one.
+                raise max(retriable.values(), key=lambda error: may_have_written(error, written_api))
 
         try:
             await self._call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
         except ClientError as error:
-            if not results.by_item:
+            if len(pending) == len(results.by_item):
                 raise
-            _fail_pending_items(results, distinct_items, error)
-        _finalize_results(results, distinct_items)
+            for item in pending:
+                # Each item needs its own copy, since ``outcome_unknown`` may differ between items.
+                item_error = results.by_item[item] = copy.copy(error)
+                item_error.outcome_unknown = item in results.in_doubt
         return results
 
 
-def _record_results(results: ItemResults[K, V], received: Mapping[K, V | ClientError], written_api: str | None) -> None:
-    """Record the final results of one response, and raise one of its retriable errors if there are any."""
-    retriable: list[ClientError] = []
-    for item, result in received.items():
-        if isinstance(result, ClientError) and may_have_written(result, written_api):
+def order_by_name(
+    api: str, names: Sequence[str], by_name: Mapping[str, V], connection: Connection
+) -> list[V | ClientError]:
+    """Return the result of each name in order. A name that the response has left out gets a ``ProtocolError``."""
+    missing_error = _build_protocol_error(api, f"{api} has no result for an item of the request", connection)
+    return [by_name.get(name, missing_error) for name in names]
+
+
+def _build_protocol_error(api: str, reason: str, connection: Connection) -> ProtocolError:
+    error = ProtocolError(connection.address, reason)
+    error.api = api
+    return error
+
+
+def _record_results(
+    results: ItemResults[K, V],
+    items: Sequence[K],
+    received: Sequence[V | ClientError],
+    written_api: str | None,
+    *,
+    has_lost_response: bool,
+) -> dict[K, ClientError]:
+    """Record the results of one response, and return the retriable errors among them."""
+    retriable = {}
+    for item, result in zip(items, received, strict=True):
+        results.by_item[item] = result
+        if not isinstance(result, ClientError):
+            continue
+        if isinstance(result, AdminError):
+            result.after_lost_connection = has_lost_response
+        if may_have_written(result, written_api):
             results.in_doubt.add(item)
-        if isinstance(result, ClientError) and is_retriable(result, _FINAL_ERRORS):
-            retriable.append(result)
-        else:
-            results.by_item[item] = result
-
-    if retriable:
-        # The router must see an error that leaves the outcome open, if there is one.
-        raise max(retriable, key=lambda error: may_have_written(error, written_api))
-
-
-def _fail_pending_items(results: ItemResults[K, V], items: Sequence[K], error: ClientError) -> None:
-    """Give the call's error to each item that has no result."""
-    for item in items:
-        if item not in results.by_item:
-            # Each item needs its own copy, since ``outcome_unknown`` may differ between items.
-            results.by_item[item] = copy.copy(error)
-
-
-def _finalize_results(results: ItemResults[K, V], items: Sequence[K]) -> None:
-    """Put the results in the order of ``items``, and mark the errors of the items whose outcome is unknown."""
-    results.by_item = {item: results.by_item[item] for item in items}
-    for item, result in results.by_item.items():
-        if isinstance(result, ClientError):
-            result.outcome_unknown = item in results.in_doubt
+        result.outcome_unknown = item in results.in_doubt
+        if is_retriable(result, _FINAL_ERRORS):
+            retriable[item] = result
+    return retriable
 
 
 def find_rejected_repeats(results: ItemResults[K, V], rejection: ErrorCode) -> dict[K, AdminError]:
     """Return the errors of the items in doubt that got ``rejection``, as a repeat of a successful change would."""
     return {
         item: result
-        for item, result in results.by_item.items()
-        if item in results.in_doubt and isinstance(result, AdminError) and result.code == rejection
+        for item in results.in_doubt
+        if isinstance(result := results.by_item[item], AdminError) and result.code == rejection
     }

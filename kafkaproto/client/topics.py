@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 
 from kafkaproto.client.arguments import check_arguments
-from kafkaproto.client.configs import ConfigsAdmin, Resource, list_changes, redact_values
+from kafkaproto.client.config import format_value
+from kafkaproto.client.configs import ConfigsAdmin, redact_values, select_secret_names
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError
-from kafkaproto.client.item_calls import find_error
+from kafkaproto.client.item_calls import find_error, order_by_name
 from kafkaproto.client.topic_history import TopicHistoryAdmin
 from kafkaproto.client.topic_states import TopicState, judge_creation, judge_deletion, judge_growth
 from kafkaproto.client.topic_views import NewTopic, TopicDescription, convert_topic
@@ -34,7 +36,7 @@ _DEFAULT_COUNT = -1
 _TOPIC_STATES_FIRST_VERSION = 6
 """Earlier versions of DeleteTopics have ``topic_names`` instead of ``topics``."""
 
-_ErrorsByTopic = Mapping[str, AdminError | None]
+_TopicErrors = Sequence[ClientError | None]
 
 
 class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
@@ -55,16 +57,16 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
             topics = [topics]
         by_name = _index_by_name(topics)
 
-        async def send(connection: Connection, names: Sequence[str], deadline: float) -> _ErrorsByTopic:
-            pending = [by_name[name] for name in names]
+        async def send(connection: Connection, names: Sequence[str], deadline: float) -> _TopicErrors:
             request = CreateTopicsRequest(
-                topics=[_build_creatable_topic(topic) for topic in pending],
+                topics=[_build_creatable_topic(by_name[name]) for name in names],
                 timeout_ms=self._config.request_timeout_ms,
                 validate_only=validate_only,
             )
             response = await connection.request(request, CreateTopicsResponse, deadline)
-            _redact_error_messages(response, pending)
-            return {result.name: find_error(api, result, connection) for result in response.topics}
+            _redact_error_messages(response, by_name)
+            errors = {result.name: find_error(api, result, connection) for result in response.topics}
+            return order_by_name(api, names, errors, connection)
 
         def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
             return judge_creation(by_name[name], before, after)
@@ -100,14 +102,15 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
         """
         api = "CreatePartitions"
 
-        async def send(connection: Connection, names: Sequence[str], deadline: float) -> _ErrorsByTopic:
+        async def send(connection: Connection, names: Sequence[str], deadline: float) -> _TopicErrors:
             request = CreatePartitionsRequest(
                 topics=[CreatePartitionsTopic(name=name, count=counts[name], assignments=None) for name in names],
                 timeout_ms=self._config.request_timeout_ms,
                 validate_only=validate_only,
             )
             response = await connection.request(request, CreatePartitionsResponse, deadline)
-            return {result.name: find_error(api, result, connection) for result in response.results}
+            errors = {result.name: find_error(api, result, connection) for result in response.results}
+            return order_by_name(api, names, errors, connection)
 
         def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
             return judge_growth(counts[name], before, after)
@@ -130,14 +133,15 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
         api = "DeleteTopics"
         names = [names] if isinstance(names, str) else names
 
-        async def send(connection: Connection, pending: Sequence[str], deadline: float) -> _ErrorsByTopic:
+        async def send(connection: Connection, pending: Sequence[str], deadline: float) -> _TopicErrors:
             request = DeleteTopicsRequest(timeout_ms=self._config.request_timeout_ms)
             if connection.version_of(DeleteTopicsRequest) >= _TOPIC_STATES_FIRST_VERSION:
                 request.topics = [DeleteTopicState(name=name) for name in pending]
             else:
                 request.topic_names = list(pending)
             response = await connection.request(request, DeleteTopicsResponse, deadline)
-            return {result.name or "": find_error(api, result, connection) for result in response.responses}
+            errors = {result.name or "": find_error(api, result, connection) for result in response.responses}
+            return order_by_name(api, pending, errors, connection)
 
         def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
             return judge_deletion(before, after)
@@ -149,7 +153,7 @@ class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
 
 async def _read_topics(
     connection: Connection, names: Sequence[str], deadline: float
-) -> dict[str, TopicDescription | AdminError]:
+) -> Sequence[TopicDescription | ClientError]:
     """Send Metadata once, without automatic topic creation, and return the description or error of each topic."""
     topics = [MetadataRequestTopic(name=name) for name in names]
     request = MetadataRequest(topics=topics, allow_auto_topic_creation=False)
@@ -163,20 +167,26 @@ async def _read_topics(
             results[name] = AdminError("Metadata", topic.error_code, None, connection.address)
         else:
             results[name] = convert_topic(name, topic)
-    return results
+    return order_by_name("Metadata", names, results, connection)
 
 
-def _redact_error_messages(response: CreateTopicsResponse, topics: Sequence[NewTopic]) -> None:
+def _redact_error_messages(response: CreateTopicsResponse, topics: Mapping[str, NewTopic]) -> None:
     """Hide the topics' secret config values in the error messages of the response, in place."""
-    # An error of the whole request is repeated for each topic, and may quote a config of any topic.
-    configs = []
-    for topic in topics:
-        configs.extend(list_changes(topic.configs))
+    failures = [result for result in response.topics if result.error_message and result.name in topics]
+    config_names = {name for result in failures for name in topics[result.name].configs}
+    secret_names = select_secret_names(config_names, ConfigResourceType.TOPIC)
+    if not secret_names:
+        return
 
-    for result in response.topics:
-        if result.error_message:
-            resource = Resource(ConfigResourceType.TOPIC, result.name)
-            result.error_message = redact_values(result.error_message, resource, configs)
+    # An error of the whole request is repeated for each topic, and may quote a config of any of them.
+    secrets_by_message: defaultdict[str, set[str]] = defaultdict(set)
+    for result in failures:
+        configs = topics[result.name].configs
+        secrets = (format_value(value) for name, value in configs.items() if name in secret_names)
+        secrets_by_message[result.error_message or ""].update(secrets)
+    redacted = {message: redact_values(message, secrets) for message, secrets in secrets_by_message.items()}
+    for result in failures:
+        result.error_message = redacted[result.error_message or ""]
 
 
 def _index_by_name(topics: Iterable[NewTopic | str]) -> dict[str, NewTopic]:
@@ -202,5 +212,5 @@ def _build_creatable_topic(topic: NewTopic) -> CreatableTopic:
             CreatableReplicaAssignment(partition_index=index, broker_ids=list(broker_ids))
             for index, broker_ids in enumerate(topic.assignments)
         ],
-        configs=[CreatableTopicConfig(name=change.name, value=change.value) for change in list_changes(topic.configs)],
+        configs=[CreatableTopicConfig(name=name, value=format_value(value)) for name, value in topic.configs.items()],
     )

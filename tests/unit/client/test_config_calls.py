@@ -5,8 +5,8 @@
 
 import pytest
 
-from kafkaproto.client import ConfigChange, ConfigResourceType, ProtocolError, Resource
-from kafkaproto.client.configs import list_changes, redact_values
+from kafkaproto.client import ConfigChange, ConfigResourceType, ProtocolError
+from kafkaproto.client.configs import redact_values, select_secret_names
 from kafkaproto.messages import DescribeConfigsResponse, IncrementalAlterConfigsResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.secrets import HIDDEN
@@ -23,9 +23,9 @@ def test_repr_hides_only_secret_values(name, value, shown):
 
 def test_redaction_hides_overlapping_secrets_and_keeps_other_values():
     """Unknown configs, such as those of a plugin, are treated as secret."""
-    changes = list_changes({"plugin.key": "open", "plugin.phrase": "open sesame", "retention.ms": 1000})
-    topic = Resource(ConfigResourceType.TOPIC, "orders")
-    assert redact_values("invalid: open sesame, 1000", topic, changes) == f"invalid: {HIDDEN}, 1000"
+    configs = {"plugin.key": "open", "plugin.phrase": "open sesame", "retention.ms": "1000"}
+    secrets = [configs[name] for name in select_secret_names(configs, ConfigResourceType.TOPIC)]
+    assert redact_values("invalid: open sesame, 1000", secrets) == f"invalid: {HIDDEN}, 1000"
 
 
 async def test_describe_configs_v1_response_without_the_resource_is_a_protocol_error(cluster):
