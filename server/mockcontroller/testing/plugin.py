@@ -82,7 +82,7 @@ _FIRST_BROKER_ID = 1
 _FIRST_CONTROLLER_ID = 3101
 
 _MOCKS = pytest.StashKey[list["_Handle"]]()
-"""The mocks that a test has made."""
+"""The mocks that a test has made, until its teardown."""
 
 
 def _track_mock(request: pytest.FixtureRequest, mock: HandleT) -> HandleT:
@@ -109,6 +109,12 @@ def pytest_note_untriggered_faults(item: pytest.Item) -> Generator[None, Result[
             mock.check_faults()
         except AssertionError as fault_error:
             error.add_note(str(fault_error))
+
+
+def pytest_runtest_teardown(item: pytest.Item) -> None:
+    """Release the mocks of a test, since pytest keeps each item until the session ends."""
+    if _MOCKS in item.stash:
+        del item.stash[_MOCKS]
 
 
 def _is_trio(request: pytest.FixtureRequest) -> bool:

@@ -107,3 +107,6 @@ TRIO_TESTS = """
     def test_sync_test_works_in_the_same_file(mock_controller, make_mock_controller):
         assert make_mock_controller().port != mock_controller.port
 """
+
+WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
+"""The options of pytest that load pytest-asyncio, with the setting that it warns about if missing."""

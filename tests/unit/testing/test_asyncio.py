@@ -13,9 +13,7 @@ from kafkaproto.client import AclBinding, AclBindingFilter, AdminClient, ConfigR
 from kafkaproto.messages import MetadataRequest, MetadataResponse
 from mockcontroller import MockController, arunning, arunning_cluster, running
 from mockcontroller.failure_points.every_fault import aevery_fault
-
-WITH_ASYNCIO = ("-p", "asyncio", "-o", "asyncio_default_fixture_loop_scope=function")
-"""The options of pytest that load pytest-asyncio, with the setting that it warns about if missing."""
+from tests.unit.testing.sample_tests import WITH_ASYNCIO
 
 pytest_plugins = ["pytester"]
 
