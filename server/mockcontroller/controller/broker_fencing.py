@@ -20,19 +20,16 @@ class BrokerFencing:
     def __init__(self, state: NodeState, queue: EventQueue) -> None:
         self._state = state
         self.watch = Timer(
-            queue, self._get_seconds_left, act=lambda: self._fence_expired, is_steady=lambda: state.is_active
+            queue, self._get_seconds_left, act=lambda: self._fence_expired, is_steady=lambda: not state.is_activating
         )
 
     def _get_seconds_left(self) -> float:
         """Return the time until the next session can expire."""
         node = self._state
-        seconds_left = node.sessions.seconds_left(node.pending.brokers, node.epoch)
-        if seconds_left is None:
-            return float("inf")
         if not node.is_active:
-            # A follower sees no heartbeats. Sessions restart when it becomes the leader.
-            return node.sessions.timeout_s
-        return seconds_left
+            # A follower sees no heartbeats. Sessions start when it becomes the active controller.
+            return float("inf")
+        return node.sessions.seconds_left(node.pending.brokers, node.epoch)
 
     async def _fence_expired(self) -> None:
         # Imported lazily, because most mocks have no broker.

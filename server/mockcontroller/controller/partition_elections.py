@@ -34,7 +34,7 @@ class PeriodicElection:
         self._scheduled_epoch: int | None = None
         self._deadline = 0.0
         self.watch = Timer(
-            queue, self._get_seconds_left, act=lambda: self._hold_election, is_steady=lambda: state.is_active
+            queue, self._get_seconds_left, act=lambda: self._hold_election, is_steady=lambda: not state.is_activating
         )
 
     def _get_seconds_left(self) -> float:

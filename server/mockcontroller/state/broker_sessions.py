@@ -125,10 +125,10 @@ class BrokerSessions:
         for broker in brokers:
             self._sessions.pop((broker.broker_id, broker.epoch), None)
 
-    def seconds_left(self, brokers: Brokers, epoch: int) -> float | None:
-        """Return the time until the next session expires, or ``None`` if there are no sessions."""
+    def seconds_left(self, brokers: Brokers, epoch: int) -> float:
+        """Return the time until the next session expires, or infinity if there are no sessions."""
         sessions = self._iter_sessions(brokers, epoch)
-        return min((self._compute_seconds_left(session) for _, session in sessions), default=None)
+        return min((self._compute_seconds_left(session) for _, session in sessions), default=float("inf"))
 
     def _is_ignored(self, broker: BrokerRegistration) -> bool:
         return broker.fenced and not self._includes_fenced

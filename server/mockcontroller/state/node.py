@@ -161,6 +161,11 @@ class NodeState:
         return self.raft.leader_id == self.node_id and not self.raft.has_resigned
 
     @property
+    def is_activating(self) -> bool:
+        """Whether this node leads, and becomes active with the commit of its epoch's first batch."""
+        return self.leads and not self.is_active
+
+    @property
     def is_resigning(self) -> bool:
         """Whether this node has resigned in Raft, while its controller still validates requests as the active one."""
         return self.raft.leader_id == self.node_id and self.raft.has_resigned

@@ -10,6 +10,8 @@ from kafkaproto.messages import (
     BrokerRegistrationChangeRecord,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller import arunning_cluster
+from mockcontroller.state.broker_sessions import BrokerSessions
 from tests.unit.controller.harness import NOW_S, running_controller
 from tests.unit.handlers.broker_lifecycle import FENCE, is_fenced, register, register_and_unfence, try_register
 from tests.unit.handlers.broker_requests import (
@@ -102,3 +104,31 @@ async def test_fenced_broker_is_fenced_again_only_from_4_0(release, new_record_c
         await trio.sleep(2 * SESSION_S)
 
         assert len(peer.records) - record_count == new_record_count
+
+
+async def test_start_of_a_cluster_scans_the_sessions_only_at_the_leader(monkeypatch):
+    """If each follower scanned all sessions after each commit, the work would be cubic in the number of nodes."""
+    scanned = set()
+    seconds_left = BrokerSessions.seconds_left
+
+    def record_scan(sessions, *arguments):
+        scanned.add(sessions)
+        return seconds_left(sessions, *arguments)
+
+    monkeypatch.setattr(BrokerSessions, "seconds_left", record_scan)
+    async with arunning_cluster(nodes="1=4.4,2=4.4,3=4.4", broker_listen="127.0.0.1:0") as cluster:
+        assert scanned == {cluster.cluster.nodes[cluster.active_id].controller.state.sessions}
+
+
+async def test_former_follower_fences_a_broker_one_session_after_its_election(autojump_clock):
+    async with arunning_cluster(nodes="1=4.4,2=4.4,3=4.4", broker_listen="127.0.0.1:0") as cluster:
+        state = cluster.cluster.nodes[2].controller.state
+        await cluster.kill(3)
+        await trio.sleep(SESSION_S / 2)
+
+        await cluster.elect(2)
+
+        await trio.sleep(SESSION_S - 0.1)
+        assert not state.committed.brokers[3].fenced
+        await trio.sleep(0.2)
+        assert state.committed.brokers[3].fenced
