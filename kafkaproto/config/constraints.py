@@ -23,11 +23,13 @@ A pattern uses the syntax of Python's ``re`` and must match the whole value.
 A Python file may define ``CONSTRAINTS``, an iterable of `Constraint`. It may also define the functions ``broker`` and
 ``topic``, which receive a `ConfigDef` and add definitions and constraints to it. The file is executed, so it can run
 arbitrary code.
+
+A file that defines nothing is rejected, since it is usually truncated or has a misspelled name in it, and every check
+would pass. A file without constraints says so, with ``constraint = []`` or ``CONSTRAINTS = []``.
 """
 
 from __future__ import annotations
 
-import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from os import PathLike
@@ -118,8 +120,6 @@ class Constraints:
         return configs
 
 
-_log = logging.getLogger("kafkaproto.config")
-
 _SIXTEEN_MIB = 16 << 20
 _LEVEL_3_3_IV3 = 7
 _LEVEL_4_1_IV0 = 26
@@ -169,7 +169,7 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
     """Load constraints from a file: Python if its name ends in ``.py``, otherwise TOML.
 
     `BUILTIN` selects the bundled constraints, unless a file has that name. Raises ``OSError``, or ``ConfigError`` for
-    an invalid key, an undefined config, or two constraints on one config at the same level.
+    an empty file, an invalid key, an undefined config, or two constraints on one config at the same level.
     """
     if path == BUILTIN and not Path(path).is_file():
         from kafkaproto.config.release_constraints import build_release_constraints
@@ -178,8 +178,6 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
 
     path = Path(path)
     constraints = _load_python(path) if path.suffix == ".py" else _load_toml(path)
-    if not constraints.constraints and not constraints.own:
-        _log.warning("%s defines no constraints and no configs", path)
 
     from kafkaproto.config.builtin import broker_configs, topic_configs
 
@@ -221,6 +219,10 @@ def _load_python(path: Path) -> Constraints:
         function = namespace.get(resource)
         if callable(function):
             customizers.append((resource, _wrap_errors(path.name, resource, function)))
+    if "CONSTRAINTS" not in namespace and not customizers:
+        raise ConfigError(
+            path.name, "expected CONSTRAINTS, or a function broker or topic; for no constraints, write CONSTRAINTS = []"
+        )
     return Constraints(constraints, own=tuple(customizers))
 
 
@@ -243,6 +245,8 @@ def _load_toml(path: Path) -> Constraints:
         document = parse_toml(read_text_file(path))
     except TextFileError as error:
         raise ConfigError(path.name, str(error)) from None
+    if not document:
+        raise ConfigError(path.name, "has no [[constraint]] or [[config]]; for no constraints, write constraint = []")
 
     for section, entries in document.items():
         if section not in ("config", "constraint") or not isinstance(entries, list):

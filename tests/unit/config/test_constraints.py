@@ -258,12 +258,27 @@ def test_invalid_toml_file_reports_reason_in_one_line(tmp_path: Path, text: str,
     assert describe_load_error(path, error.value).count(path.name) == 1
 
 
-@pytest.mark.parametrize("name", ["empty.toml", "empty.py"])
-def test_empty_file_loads_with_a_warning(tmp_path: Path, caplog: pytest.LogCaptureFixture, name: str) -> None:
+@pytest.mark.parametrize(("name", "remedy"), [("rules.toml", "constraint = []"), ("rules.py", "CONSTRAINTS = []")])
+@pytest.mark.parametrize("text", ["", " \t\r\n\n", "\ufeff", "# [[constraint]]\n"], ids=ascii)
+def test_empty_file_is_rejected_until_it_lists_no_constraints(tmp_path, caplog, name, remedy, text) -> None:
     path = tmp_path / name
-    path.write_text("# Nothing yet.", "utf-8")
-    load_constraints(path)
-    assert caplog.messages == [f"{path} defines no constraints and no configs"]
+    path.write_text(text, "utf-8")
+    with pytest.raises(ConfigError) as error:
+        load_constraints(path)
+    assert str(error.value).startswith(f"{name}: ")
+    assert str(error.value).endswith(f"for no constraints, write {remedy}")
+
+    path.write_text(text + remedy, "utf-8")
+    assert load_constraints(path).constraints == ()
+    assert caplog.messages == []
+
+
+@pytest.mark.parametrize("source", ["constraints = []", "def brokers(configs): pass", "topic = 'orders'", "{}", "[]"])
+def test_python_file_without_any_expected_name_is_rejected(tmp_path: Path, source: str) -> None:
+    path = tmp_path / "rules.py"
+    path.write_text(source, "utf-8")
+    with pytest.raises(ConfigError, match="expected CONSTRAINTS, or a function broker or topic"):
+        load_constraints(path)
 
 
 def test_python_file_adds_configs_and_constraints(tmp_path: Path) -> None:
