@@ -20,9 +20,10 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from kafkaproto.client import ClientError
+from kafkaproto.config.values import ConfigError
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.errors import DirectoryError
-from kafkaproto.text_files import decode_text, parse_json
+from kafkaproto.text_files import TextFileError, decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
@@ -61,9 +62,12 @@ _STATUS_BY_ERROR: Mapping[type[Exception], int] = {
     DirectoryError: HTTPStatus.CONFLICT.value,
     ClientError: HTTPStatus.CONFLICT.value,
     ClusterStateError: HTTPStatus.CONFLICT.value,
-    ValueError: HTTPStatus.BAD_REQUEST.value,
+    # Invalid input: the request itself, or a file that it names.
+    OptionError: HTTPStatus.BAD_REQUEST.value,
+    ConfigError: HTTPStatus.BAD_REQUEST.value,
+    TextFileError: HTTPStatus.BAD_REQUEST.value,
 }
-"""The HTTP status for each error class that a route may raise. The first matching class applies."""
+"""The HTTP status for each error class that a route may raise. Any other error, also a ValueError, is internal."""
 
 _NUMBER_DESCRIPTIONS: Mapping[object, str] = {int: "an integer", float: "a number"}
 
@@ -180,7 +184,7 @@ async def _respond_to_rejection(_: Request, error: Exception) -> Response:
 
 
 async def _respond_to_failure(_: Request, error: Exception) -> Response:
-    """Respond to an internal error. The log has the details."""
+    """Respond to an internal error. Starlette then raises it again, and Hypercorn logs its traceback."""
     return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, status_code=500)
 
 

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, TypedDict
 
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
+from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.protocol.addresses import Address
@@ -237,12 +238,12 @@ def _summarize_topic(topic: Topic, _: None) -> TopicShape:
 
 
 def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
-    """Encode a request again, and explain its bytes. Raises ValueError for a request of an unsupported version."""
+    """Encode a request again, and explain its bytes. Raises `OptionError` if its version is unsupported."""
     schema_set = schemas_for(schema_set, one.api_key, one.api_version)
     try:
         frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
     except KafkaProtoError as error:
-        raise ValueError(f"this request can't be explained: {error}") from None
+        raise OptionError(f"this request can't be explained: {error}") from None
     return schema_set.explain_request(frame).to_json()
 
 

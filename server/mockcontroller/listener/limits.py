@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import sys
 
+from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.table import default_of
 
 if sys.platform != "win32":
@@ -43,16 +44,16 @@ class Limits:
         stop_grace: float = 5.0,
     ) -> None:
         if not 1 <= max_frame_bytes <= _INT32_MAX:
-            raise ValueError(f"the largest frame must have 1 to {_INT32_MAX} bytes, not {max_frame_bytes}")
+            raise OptionError(f"the largest frame must have 1 to {_INT32_MAX} bytes, not {max_frame_bytes}")
         if max_connections < 1:
-            raise ValueError(f"at least 1 connection must be allowed, not {max_connections}")
+            raise OptionError(f"at least 1 connection must be allowed, not {max_connections}")
         # The comparisons are negated so that they also reject NaN.
         if not idle_timeout > 0:
-            raise ValueError(f"the idle timeout must be over 0 s, not {idle_timeout}")
+            raise OptionError(f"the idle timeout must be over 0 s, not {idle_timeout}")
         if not admission_timeout > 0:
-            raise ValueError(f"the authentication timeout must be over 0 s, not {admission_timeout}")
+            raise OptionError(f"the authentication timeout must be over 0 s, not {admission_timeout}")
         if not stop_grace >= 0:
-            raise ValueError(f"the shutdown grace period cannot be negative: {stop_grace}")
+            raise OptionError(f"the shutdown grace period cannot be negative: {stop_grace}")
 
         self.max_frame_bytes = max_frame_bytes
         self.max_connections = max_connections

@@ -115,8 +115,9 @@ class Plan(NamedTuple):
     def of(cls, options: Mapping[str, Any]) -> Plan:
         """Build a plan from options, named by their Python keywords.
 
-        ``None`` means an omitted option. Raises a ValueError for invalid options, ``DirectoryError`` or
-        ``ClientError``. It blocks while it loads a log, and with ``--from-controller`` must be called outside trio.
+        ``None`` means an omitted option. Raises ``OptionError``, ``ConfigError`` or ``TextFileError`` for invalid
+        options, ``DirectoryError`` or ``ClientError``. It blocks while it loads a log, and with ``--from-controller``
+        must be called outside trio.
         """
         explicit_options = {name: value for name, value in with_scenario(options).items() if value is not None}
         check(explicit_options)
@@ -204,14 +205,10 @@ def _select_node_options(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _build_limits(options: Mapping[str, Any]) -> Limits:
-    try:
-        idle_timeout = get_or_default(options, "idle_timeout_ms") / 1000
-    except OverflowError:
-        raise OptionError("--idle-timeout-ms: the number is out of range") from None
     return Limits(
         max_frame_bytes=get_or_default(options, "max_frame_bytes"),
         max_connections=get_or_default(options, "max_connections"),
-        idle_timeout=idle_timeout,
+        idle_timeout=get_or_default(options, "idle_timeout_ms") / 1000,
     )
 
 

@@ -28,7 +28,7 @@ def load_store(options: Mapping[str, Any], node_options: Mapping[str, Any], *, k
 
     ``keeps_scram_keys`` is as in `StorageOptions`.
     """
-    source = options.get("from_controller") or options.get("from_") or options["data_dir"]
+    source = options.get("from_controller") or options.get("from_") or options.get("data_dir")
     line = StatusLine()
     progress = line.follow(partial(progress_text, f"loading {source}"))
 
@@ -93,3 +93,5 @@ def _read_client_config(options: Mapping[str, Any]) -> ClientConfig:
         )
     except ConfigError as error:
         raise OptionError(f"--connect-to: {error.reason}") from None
+    except TypeError:
+        raise OptionError("--connect-to: expected ADVERTISED=LOCAL, both as HOST:PORT") from None

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
@@ -207,7 +208,7 @@ class NodeConfig(NamedTuple):
             static_voters = voters
 
         cluster_id = values["cluster_id"]
-        if cluster_id is not None and not 1 <= len(cluster_id.encode()) <= STRING_MAX_BYTES:
+        if cluster_id is not None and not 1 <= _count_bytes(cluster_id, "--cluster-id") <= STRING_MAX_BYTES:
             raise OptionError(f"--cluster-id: may not be empty or longer than {STRING_MAX_BYTES} bytes")
         if not listener_name:
             raise OptionError("--listener-name: may not be empty")
@@ -269,7 +270,7 @@ def _check_unparsed_values(config: NodeConfig) -> None:
         # Listing the versions parses the option, and raises if it is invalid.
         config.list_api_versions()
     rack = values["broker_rack"] or ""
-    if len(rack.encode()) > STRING_MAX_BYTES:
+    if _count_bytes(rack, "--broker-rack") > STRING_MAX_BYTES:
         raise OptionError(f"--broker-rack: may not be longer than {STRING_MAX_BYTES} bytes")
 
 
@@ -341,14 +342,24 @@ def parse_known_release(text: str, option: str, releases: tuple[str, ...] = RELE
     return release
 
 
+def _count_bytes(text: str, option: str) -> int:
+    """Return the length of an option's text in UTF-8. Raises `OptionError` if it has a lone surrogate."""
+    try:
+        return len(text.encode())
+    except UnicodeEncodeError:
+        raise OptionError(f"{option}: expected valid Unicode text") from None
+
+
 def _parse_node_id(value: int | str, option: str) -> int:
     text = str(value).strip()
     if not text.isascii() or not text.removeprefix("-").isdigit():
         raise OptionError(f"{option}: invalid node id {value!r}: expected an integer")
-    number = int(text)
-    if not 0 <= number <= NODE_ID_MAX:
-        raise OptionError(f"{option}: node ids must be between 0 and {NODE_ID_MAX}")
-    return number
+    # int() rejects a number with thousands of digits.
+    with suppress(ValueError):
+        number = int(text)
+        if 0 <= number <= NODE_ID_MAX:
+            return number
+    raise OptionError(f"{option}: node ids must be between 0 and {NODE_ID_MAX}")
 
 
 def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:

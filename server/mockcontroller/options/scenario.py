@@ -14,7 +14,7 @@ from typing import Any
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.text_files import parse_toml, read_text_file
-from mockcontroller.options.table import OPTIONS, PATH, Scope, flag, suggest_name
+from mockcontroller.options.table import OPTIONS, PATH, Scope, check, flag, suggest_name
 
 FOLDER = Path(__file__).with_name("scenarios")
 """The directory of the built-in scenarios."""
@@ -33,6 +33,7 @@ def with_scenario(options: Mapping[str, Any]) -> Mapping[str, Any]:
     name = options.get("scenario")
     if name is None:
         return options
+    check({"scenario": name})
     explicit_options = {
         option: value for option, value in options.items() if option != "scenario" and value is not None
     }
@@ -57,9 +58,9 @@ def read_scenario(name: str) -> dict[str, Any]:
     Raises `OptionError`.
     """
     path = FOLDER / f"{name}.toml"
-    if not path.exists():
-        path = Path(name)
     try:
+        if not path.exists():
+            path = Path(name)
         document = _read_toml(path)
     except FileNotFoundError:
         built_in_names = [file.stem for file in _list_built_in_files()]

@@ -11,10 +11,11 @@ from __future__ import annotations
 
 import enum
 import re
+import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import chain
-from os import PathLike
+from os import PathLike, fsencode
 from typing import Any, Literal, NamedTuple
 
 from kafkaproto.kraft.controller_rules.options import (
@@ -271,7 +272,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "scenario", "NAME|FILE",
             "start from a built-in scenario or a TOML file of options; for example stale-controllers or "
             "lost-majority; other options take precedence",
-            scope=Scope.SERVER, otherwise="a healthy cluster",
+            PATH, scope=Scope.SERVER, otherwise="a healthy cluster",
         ),
     ),
     "the quorum": (
@@ -644,10 +645,23 @@ def _check_value(option: Option, value: Any) -> None:
     if invalid_type is not None:
         # The message names only the type, because the value may be a secret.
         raise OptionError(f"{option.flag}: must be of type {option.type.annotation}, not {invalid_type.__name__}")
+    if option.type is PATH and not _is_valid_path(value):
+        raise OptionError(f"{option.flag}: expected a path without NUL or invalid Unicode")
+    # A time is converted to seconds, as a float.
+    if option.type is NUMBER and abs(value) > sys.float_info.max:
+        raise OptionError(f"{option.flag}: the number is out of range")
     if option.lowest is not None and value < option.lowest:
         raise OptionError(f"{option.flag}: expected at least {option.lowest}, got {value}")
     if option.choices and value not in option.choices:
         raise OptionError(f"{option.flag}: must be {' or '.join(option.choices)}")
+
+
+def _is_valid_path(path: str | PathLike[str]) -> bool:
+    """Return whether the operating system can be asked for this path."""
+    try:
+        return b"\0" not in fsencode(path)
+    except UnicodeEncodeError:
+        return False
 
 
 def _check_real_brokers(options: Mapping[str, Any]) -> None:

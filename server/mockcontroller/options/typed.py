@@ -22,7 +22,7 @@ class ServerOptions(TypedDict, total=False):
     tls: str
     tls_dir: str | PathLike[str]
     sasl_user: str | Iterable[str]
-    scenario: str
+    scenario: str | PathLike[str]
     killed: str | Iterable[int]
     fault: str | Mapping[str, object] | Iterable[str | Mapping[str, object]]
     max_frame_bytes: int

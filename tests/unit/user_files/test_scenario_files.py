@@ -18,7 +18,9 @@ def write_scenario(tmp_path):
     return write
 
 
-@pytest.mark.parametrize("name", [name for name, option in OPTIONS.items() if option.type is PATH])
+@pytest.mark.parametrize(
+    "name", [name for name, option in OPTIONS.items() if option.type is PATH and name != "scenario"]
+)
 def test_every_path_expands_the_home_directory(name, write_scenario, tmp_path, monkeypatch):
     for variable in ("HOME", "USERPROFILE"):
         monkeypatch.setenv(variable, str(tmp_path))

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import release_facts, release_of
 from mockcontroller.node.errors import ClusterStateError
@@ -47,7 +48,12 @@ class BrokerChanges(NamedTuple):
 def _choose_version(text: str) -> str:
     """Return a full version as it is, and for a release such as 4.2 the version that ``--release`` would run."""
     release = parse_known_release(text, "release")
-    return release_facts(release).full if text.strip() == release else text.strip()
+    version = release_facts(release).full if text.strip() == release else text.strip()
+    try:
+        parse_version(version)
+    except ValueError as error:
+        raise OptionError(f"release: {error}") from None
+    return version
 
 
 def change_settings(

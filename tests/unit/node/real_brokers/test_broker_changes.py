@@ -21,6 +21,7 @@ def parse_changes(**arguments):
     [
         ({"new_port": 9092}, "new_port: expected a boolean"),
         ({"release": "../4.4"}, "release: unknown release"),
+        ({"release": "4.4." + "9" * 5000}, "release: "),
         ({"properties": "broker.rack=a"}, "properties: expected a mapping"),
         ({"properties": {"ssl.key.password=secret": ""}}, "properties: expected names such as broker.rack$"),
         ({"properties": {"broker.rack": ["a"]}}, "properties: broker.rack: expected a string"),
