@@ -8,8 +8,8 @@ node hands over first, and a paused one keeps its connections but responds to no
 from __future__ import annotations
 
 import contextlib
-import random
 from collections.abc import Callable, Mapping, Sequence
+from random import Random
 from typing import TYPE_CHECKING
 
 import trio
@@ -17,6 +17,7 @@ import trio
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - the API reference has both here
+from mockcontroller.node.node import derive_seed
 from mockcontroller.node.ports import ListenError, close_listeners, hold_ports, listen_for
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
@@ -52,6 +53,7 @@ class Cluster:
         self._initial_plan = plan
         self._notifier: Notifier | None = None
         self.raft = self._build_initial_quorum()
+        self._random = self._create_random()
         self.listeners: dict[int, tuple[ListenerConfig, ...]] = {}
         """The listeners of each node, killed ones included, with their bound ports."""
         self.client_files: Mapping[str, str] = {}
@@ -295,7 +297,11 @@ class Cluster:
             release = parse_release(release)
         directory = self.raft.broker_state.get_directory(node_id)
         directory = change_directory(
-            directory, is_new=new_log_directory, is_original=original_log_directory, free_bytes=free_bytes
+            directory,
+            is_new=new_log_directory,
+            is_original=original_log_directory,
+            free_bytes=free_bytes,
+            random=self._random,
         )
         is_real_broker = node_id in self.real_brokers
         simulates_directory = original_log_directory or free_bytes is not None
@@ -350,6 +356,7 @@ class Cluster:
                 self.plan = self._initial_plan
                 self.raft = self._build_initial_quorum()
                 self._restore_initial_faults()
+                self._random = self._create_random()
                 self._running.rewind_seed()
                 await self._start_nodes(open_listeners)
             except BaseException:
@@ -367,7 +374,7 @@ class Cluster:
         if self.raft.members.keys() <= self.raft.dead:
             raise ClusterStateError("a cluster whose nodes are all down or paused cannot be forked")
         if new_cluster_id:
-            cluster_id = uuid_to_text(random_uuid(random.Random()))
+            cluster_id = uuid_to_text(random_uuid(self._random))
         else:
             cluster_id = self.cluster_id
         nodes = [node._replace(cluster_id=cluster_id) for node in self.plan.nodes]
@@ -410,6 +417,14 @@ class Cluster:
             local_ids = {node.node_id for node in plan.nodes}
             raft.dead |= voter_ids - local_ids
         return raft
+
+    def _create_random(self) -> Random:
+        """Create the source of the ids of new log directories and of forks, for a quorum that has yet to start.
+
+        A fork starts in a later epoch than its original did, so it does not repeat the ids that it has inherited.
+        """
+        seed = None if self.plan.seed is None else f"{self.plan.seed}/cluster"
+        return Random(derive_seed(seed, self.raft))
 
     def _notify_change(self) -> None:
         if self._notifier is not None:

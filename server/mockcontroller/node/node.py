@@ -83,7 +83,7 @@ class Node:
         self.controller = Controller(
             config,
             clock=time.time,
-            random=random.Random(_derive_seed(seed, raft)),
+            random=random.Random(derive_seed(seed, raft)),
             committer=committer,
             is_connected=self.is_connected,
             dial=self._probe_peer,
@@ -164,7 +164,7 @@ def endpoint_of(listener: ListenerConfig) -> Endpoint:
     return Endpoint(listener.name, host, port, security_protocol=int(SecurityProtocol[listener.protocol]))
 
 
-def _derive_seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
+def derive_seed(seed: int | str | None, raft: Raft | None) -> int | str | None:
     """Mix the quorum's epoch into the seed.
 
     A restarted node is a new incarnation, so it must draw new random values even if it has a seed.

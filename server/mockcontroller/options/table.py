@@ -556,7 +556,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "seed", "N",
-            "seed for random values; the cluster id and incarnation ids are then the same at each start",
+            "seed for random values; the ids that the mock generates are then the same at each start",
             NUMBER, scope=Scope.SERVER, otherwise="random",
         ),
     ),
