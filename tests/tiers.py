@@ -51,7 +51,7 @@ CORE = {
         "tests/interop/test_readme.py",
         "tests/interop/test_mock_with_real_tools.py::test_older_tools_work_with_their_own_and_the_newest_release[4.0",
     ),
-    "Kafka's classes": ("tests/interop/test_fixtures.py",),
+    "Kafka's classes": ("tests/interop/test_fixtures.py", "tests/interop/test_batch_fixtures.py::test_kafka"),
     "an upgrade of real nodes with apply": ("tests/interop/test_upgrade_guide.py::test_guides_upgrade_a_secured",),
     "a real broker, with Java's client and confluent-kafka": ("tests/interop/test_mock_as_broker.py",),
     "a lossy and a correct service under every-fault": ("tests/interop/test_guide_service.py",),

@@ -22,7 +22,7 @@ _VARINT_TABLE: list[bytes] = []
 """The varints of 0 to 8191, which take at most two bytes. The table is filled when the first batch is encoded."""
 
 
-def _encode_varint(number: int) -> bytes:
+def encode_signed_varint(number: int) -> bytes:
     """Encode a signed number as a zigzag varint, in which the lowest bit is the sign."""
     if number >= 0:
         return write_varint(number << 1)
@@ -32,7 +32,7 @@ def _encode_varint(number: int) -> bytes:
 def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: int) -> bytes:
     """Encode records as they follow the header of a batch. Raises ``EncodeError`` unless their offsets ascend."""
     if not _VARINT_TABLE:
-        _VARINT_TABLE.extend(_encode_varint(number) for number in range(_VARINT_TABLE_SIZE))
+        _VARINT_TABLE.extend(encode_signed_varint(number) for number in range(_VARINT_TABLE_SIZE))
 
     parts: list[bytes] = []
     # Local names are faster than attribute and global lookups.
@@ -67,7 +67,7 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
         else:
             value_size = len(value)
 
-        offset_varint = table[offset_delta] if offset_delta < table_size else _encode_varint(offset_delta)
+        offset_varint = table[offset_delta] if offset_delta < table_size else encode_signed_varint(offset_delta)
         encoded_headers = _encode_headers(record.headers) if record.headers else _NO_HEADERS
         uncached_size = len(offset_varint) + len(encoded_headers)
 
@@ -82,9 +82,9 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
             previous_key_size = key_size
             previous_time_delta = time_delta
 
-            time_varint = table[time_delta] if 0 <= time_delta < table_size else _encode_varint(time_delta)
-            key_size_varint = table[key_size] if 0 <= key_size < table_size else _encode_varint(key_size)
-            value_size_varint = table[value_size] if 0 <= value_size < table_size else _encode_varint(value_size)
+            time_varint = table[time_delta] if 0 <= time_delta < table_size else encode_signed_varint(time_delta)
+            key_size_varint = table[key_size] if 0 <= key_size < table_size else encode_signed_varint(key_size)
+            value_size_varint = table[value_size] if 0 <= value_size < table_size else encode_signed_varint(value_size)
 
             # The 1 is the attributes byte.
             size = (
@@ -96,7 +96,7 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
                 + len(value)
                 + uncached_size
             )
-            size_varint = table[size] if size < table_size else _encode_varint(size)
+            size_varint = table[size] if size < table_size else encode_signed_varint(size)
             prefix = size_varint + _NO_ATTRIBUTES + time_varint
 
         extend((prefix, offset_varint, key_size_varint, key, value_size_varint, value, encoded_headers))
@@ -104,12 +104,12 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
 
 
 def _encode_headers(headers: Sequence[Header]) -> bytes:
-    parts = [_encode_varint(len(headers))]
+    parts = [encode_signed_varint(len(headers))]
     for key, value in headers:
         encoded_key = write_text(key)
-        parts += (_encode_varint(len(encoded_key)), encoded_key)
+        parts += (encode_signed_varint(len(encoded_key)), encoded_key)
         if value is None:
             parts.append(_NULL_LENGTH)
         else:
-            parts += (_encode_varint(len(value)), value)
+            parts += (encode_signed_varint(len(value)), value)
     return b"".join(parts)

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.fixtures.files import build_batch_file
 from scripts.metadata_hook import IndexHook
 
 _ROOT = Path(__file__).resolve().parents[2]
@@ -100,6 +101,15 @@ def test_the_codec_runs_from_the_wheel(backend: str, installed: Path) -> None:
         "definition_count": _DEFINITION_COUNT,
         "backend": backend,
     }, result.stderr
+
+
+def test_the_wheel_exports_the_same_record_batches(installed: Path, tmp_path: Path) -> None:
+    """The compressed batches are a data file of the package."""
+    command = ["-m", "kafkaproto.tools.inspect.kafkaproto_command", "fixtures", "--out", str(tmp_path), "RecordBatch"]
+    result = _run(installed, *command)
+    assert result.returncode == 0, result.stderr
+    expected = build_batch_file()
+    assert (tmp_path / expected.path).read_text("ascii") == expected.text
 
 
 def test_only_the_native_wheel_is_tied_to_a_platform(backend: str, wheel: Path) -> None:

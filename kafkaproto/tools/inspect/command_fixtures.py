@@ -17,8 +17,9 @@ if TYPE_CHECKING:
     from kafkaproto.fixtures.files import FixtureFile
 
 _EXAMPLES = """\
-  kafkaproto fixtures --out testdata                           every message that has fixtures
+  kafkaproto fixtures --out testdata                           every message, and record batches
   kafkaproto fixtures --out testdata Metadata 94 TopicRecord   two APIs and a record
+  kafkaproto fixtures --out testdata RecordBatch               only record batches
   kafkaproto fixtures --out testdata --overlay decommission    with the fork's definitions
 
 The same definitions always give the same files. Those of an earlier export are overwritten, and nothing is deleted.
@@ -35,27 +36,33 @@ def add_fixtures(parser: argparse.ArgumentParser) -> None:
     """Add the arguments of ``fixtures``."""
     parser.epilog = _EXAMPLES
     parser.add_argument(
-        "positionals", nargs="*", metavar="API", help="an API's name or key, or one message's name; default: all"
+        "positionals",
+        nargs="*",
+        metavar="API",
+        help="an API's name or key, one message's name, or RecordBatch; default: all",
     )
     parser.add_argument("--out", required=True, metavar="DIR", help="the directory to write; created if it is missing")
     parser.set_defaults(command=_export)
 
 
 def _export(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    from kafkaproto.fixtures.files import build_files
+    from kafkaproto.fixtures.files import RECORD_BATCH, build_batch_file, build_files
 
     directory = _parse_directory(arguments.out)
-    selected = _select_messages(arguments.positionals, schemas)
+    selectors = arguments.positionals
+    selected = _select_messages(selectors, schemas)
     for schema in selected:
         _check_version_count(schema)
 
     files = list(build_files(schemas, selected, lambda reason: print_error(TOOL, f"skipped {reason}")))
-    valid_count = sum(file.valid_count for file in files)
-    invalid_count = sum(file.invalid_count for file in files)
-    if not valid_count:
+    if selected and not any(file.valid_count for file in files):
         raise InputError("every selected message was skipped, so nothing was written")
+    if not selectors or any(_is_same_name(selector, RECORD_BATCH) for selector in selectors):
+        files.append(build_batch_file())
 
     _write_files(directory, files)
+    valid_count = sum(file.valid_count for file in files)
+    invalid_count = sum(file.invalid_count for file in files)
     print(f"{directory}: {len(files)} files, with {valid_count} valid and {invalid_count} invalid generated vectors")
     return SUCCESS
 
@@ -109,9 +116,9 @@ def _check_replaceable(path: Path, marker: str) -> None:
 def _select_messages(selectors: Sequence[str], schemas: SchemaSet) -> list[MessageSchema]:
     """Return the messages that the selectors name, or all without selectors, in alphabetical order.
 
-    Raises ``UsageError`` for a selector that matches no message with fixtures.
+    Raises ``UsageError`` for a selector that matches neither a message with fixtures nor record batches.
     """
-    from kafkaproto.fixtures.files import has_fixtures
+    from kafkaproto.fixtures.files import RECORD_BATCH, has_fixtures
 
     definitions = [schemas.schema(name) for name in schemas.names]
     available = list(filter(has_fixtures, definitions))
@@ -121,7 +128,7 @@ def _select_messages(selectors: Sequence[str], schemas: SchemaSet) -> list[Messa
         return available
 
     for selector in selectors:
-        if not any(_matches(selector, schema) for schema in available):
+        if not _is_same_name(selector, RECORD_BATCH) and not any(_matches(selector, schema) for schema in available):
             raise UsageError(f"API {selector!r}: {_explain_missing(selector, definitions, available)}")
     return [schema for schema in available if _matches_any(selectors, schema)]
 
@@ -141,13 +148,19 @@ def _matches_any(selectors: Sequence[str], schema: MessageSchema) -> bool:
 
 
 def _matches(selector: str, schema: MessageSchema) -> bool:
-    """Return whether the selector names the message. Case and underscores are ignored, so CREATE_TOPICS works too."""
-    normalized = selector.replace("_", "").lower()
-    return any(normalized == name.replace("_", "").lower() for name in _list_names(schema))
+    """Return whether the selector names the message."""
+    return any(_is_same_name(selector, name) for name in _list_names(schema))
+
+
+def _is_same_name(selector: str, name: str) -> bool:
+    """Compare without case and underscores, so that CREATE_TOPICS works too."""
+    return selector.replace("_", "").lower() == name.replace("_", "").lower()
 
 
 def _explain_missing(selector: str, definitions: Sequence[MessageSchema], available: Sequence[MessageSchema]) -> str:
     """Return the reason why the selector matches none of the ``available`` messages."""
+    from kafkaproto.fixtures.files import RECORD_BATCH
+
     for schema in definitions:
         if _matches(selector, schema):
             if not schema.valid_versions:
@@ -156,7 +169,7 @@ def _explain_missing(selector: str, definitions: Sequence[MessageSchema], availa
         if schema.replaces and selector in (schema.replaces, schema.replaces.removesuffix("Request")):
             return f"an overlay replaces it with {schema.name}"
 
-    known_names: set[str] = set()
+    known_names = {RECORD_BATCH}
     for schema in available:
         known_names.update(name for name in _list_names(schema) if not name.isdecimal())
     similar_names = difflib.get_close_matches(selector, sorted(known_names), n=1)

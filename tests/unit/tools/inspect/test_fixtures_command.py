@@ -186,6 +186,12 @@ def test_export_without_the_c_extension_is_identical(full_export, tmp_path):
             ["metadata-records/TopicRecord.json", "requests/EndTxnRequest.json"],
             id="single messages",
         ),
+        pytest.param(["RecordBatch"], ["record-batches/RecordBatch.json"], id="record batches"),
+        pytest.param(
+            ["record_batch", "TopicRecord"],
+            ["metadata-records/TopicRecord.json", "record-batches/RecordBatch.json"],
+            id="record batches and a message",
+        ),
     ],
 )
 def test_selection_has_the_same_files_as_the_full_export(generated, tmp_path, arguments, paths):
@@ -239,6 +245,7 @@ def test_version_that_cannot_be_encoded_is_reported(tmp_path):
     ("arguments", "error"),
     [
         (["Metdata"], "did you mean Metadata?"),
+        (["RecordBatches"], "did you mean RecordBatch?"),
         (["999"], "no such API or message"),
         (["LeaderAndIsr"], "it has no versions in these definitions"),
         (["RequestHeader"], "metadata records and consumer protocol messages have fixtures"),
