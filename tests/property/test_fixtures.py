@@ -59,7 +59,7 @@ def test_vectors_of_a_random_definition_hold_for_the_reference_codec(seed, tmp_p
         "fields": draw_fields(rng, "Top", depth=1),
     }
     (tmp_path / "Random.json").write_text(json.dumps(definition))
-    schemas = SchemaSet.bundled().overlaid(tmp_path)
+    schemas = SchemaSet.from_path(tmp_path)
     schema = schemas.schema("Random")
 
     _, exported = build_files(schemas, [schema], on_skipped=pytest.fail)

@@ -223,7 +223,7 @@ def test_schemas_exports_the_versions_that_kafka_4_removed(tmp_path):
 
 def test_version_that_cannot_be_encoded_is_reported(tmp_path):
     write_definition(
-        tmp_path / "overlay",
+        tmp_path / "fork",
         name="ProbeRequest",
         type="request",
         apiKey=999,
@@ -234,7 +234,7 @@ def test_version_that_cannot_be_encoded_is_reported(tmp_path):
             {"name": "Item", "versions": "1+", "fields": [{"name": "Id", "type": "int8", "versions": "1+"}]}
         ],
     )
-    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--schemas", tmp_path / "fork", "Probe")
     assert code == 0
     assert stderr.startswith("kafkaproto: skipped ProbeRequest version 0: ")
     vectors = list_vectors(read_documents(tmp_path / "out"), "valid")
@@ -295,17 +295,17 @@ def test_unusable_directory_name_is_a_usage_error(directory):
 
 def test_request_without_an_api_key_is_reported(tmp_path):
     definition = {"type": "request", "validVersions": "0", "flexibleVersions": "none", "fields": []}
-    write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
-    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
+    write_definition(tmp_path / "fork", name="ProbeRequest", **definition)
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--schemas", tmp_path / "fork", "Probe")
     assert code == FAILURE
     assert not (tmp_path / "out").exists()
-    assert stderr.startswith("kafkaproto: skipped ProbeRequest: overlay/ProbeRequest.json has no apiKey")
+    assert stderr.startswith("kafkaproto: skipped ProbeRequest: fork/ProbeRequest.json has no apiKey")
 
 
 def test_open_range_of_versions_is_rejected(tmp_path):
     definition = {"type": "request", "apiKey": 999, "validVersions": "0+", "flexibleVersions": "none", "fields": []}
-    write_definition(tmp_path / "overlay", name="ProbeRequest", **definition)
-    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--overlay", tmp_path / "overlay", "Probe")
+    write_definition(tmp_path / "fork", name="ProbeRequest", **definition)
+    code, _, stderr = run(main, "fixtures", "--out", tmp_path / "out", "--schemas", tmp_path / "fork", "Probe")
     assert code == FAILURE
     assert "ProbeRequest.json: validVersions is 0+" in stderr
 
