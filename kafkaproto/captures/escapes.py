@@ -1,18 +1,26 @@
 """Parses strings with backslash escapes, as C, Go, Python, Rust, JSON and shells print them.
 
-An escape that is unknown, or on which these languages disagree, is rejected. Errors give its position and not its text,
-which may be secret. If all octal escapes have three digits, as C and Python programs print them, they are not Rust's.
+An escape that is unknown, or on which these languages disagree, is rejected. If all octal escapes have three digits, as
+C and Python programs print them, they are not Rust's.
 """
 
 from __future__ import annotations
 
 import re
 import string
-from collections.abc import Iterator
+
+from kafkaproto.captures.dump_errors import DUMP_ADVICE, DumpError, quote_entry
+from kafkaproto.captures.number_lists import reject_operands
 
 _STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?>\\.|(?!\1).)*+)\1""", re.DOTALL)
 """Text in single or double quotes, within which a quote may be escaped."""
-_OPENING_QUOTE = re.compile(r"""b?(?P<quote>["'])""")
+_COMMENT = r"(?:#|//)[^\r\n]*+|/\*.*?\*/"
+_BEFORE_LITERALS = re.compile(r"""(?>(?:\A|(?<=[\r\n]))[ \t]*+(?:#|//)[^\r\n]*+|(?!b["'])[^"'\\])*+""")
+"""A declaration, the start of a log line, or lines with comments."""
+_BETWEEN_LITERALS = re.compile(rf"(?>[\s+,]++|\\[\r\n]|{_COMMENT})*+", re.DOTALL)
+_MORE_DATA = re.compile(r"""b?["'\\]\S*+""")
+_RAW_LINE_BREAK = re.compile(rb"(?<![\\\r])\n|(?<!\\)\r")
+_ESCAPE_BEFORE_SPACE = re.compile(r"\\(?:x[0-9a-fA-F]{2}|\w)\s")
 
 _ESCAPE = re.compile(
     rb"""\\(?:
@@ -48,19 +56,23 @@ _INDENTED_CONTINUATION = re.compile(rb"\\\r?\n[ \t]")
 
 
 def parse_escaped_string(text: str) -> bytes:
-    """Return the bytes of a string, with its characters as UTF-8. Raises ``ValueError`` for an invalid escape.
+    """Return the bytes of a string, with its characters as UTF-8. Raises ``DumpError``.
 
     If the text has quoted literals, their contents are joined.
     """
-    literals = list(_iter_literals(text))
+    literals = _find_literals(text)
+    if not literals:
+        _reject_spaced_escapes(text)
     contents = [literal["content"] for literal in literals] or [text]
     # Each literal is decoded separately, since its closing quote also ends an escape.
     parts = [content.encode("utf-8", "surrogateescape") for content in contents]
     may_be_rust = any(literal[0].startswith('b"') for literal in literals)
     if may_be_rust and _has_ambiguous_octal(parts):
-        raise ValueError(r"\0 before a digit is a zero byte in Rust, but octal in Python; write that byte as \xNN")
+        raise DumpError(r"\0 before a digit is a zero byte in Rust, but octal in Python; write that byte as \xNN")
     if may_be_rust and any(map(_INDENTED_CONTINUATION.search, parts)):
-        raise ValueError("Rust drops the indentation of a continued line, but Python does not; join the lines")
+        raise DumpError("Rust drops the indentation of a continued line, but Python does not; join the lines")
+    if any(map(_RAW_LINE_BREAK.search, parts)):
+        raise DumpError(r"a line break in the string may be a byte, or come from wrapping; remove it, or write \n")
 
     data = bytearray()
     for part in parts:
@@ -70,27 +82,47 @@ def parse_escaped_string(text: str) -> bytes:
             try:
                 data += _decode_escape(escape)
             except (KeyError, ValueError, OverflowError):
-                raise ValueError(rf"invalid escape after {len(data)} bytes; write a byte as \xNN") from None
+                entry = quote_entry(escape[0].decode("utf-8", "replace"))
+                raise DumpError(rf"invalid escape after {len(data)} bytes: {entry}; write a byte as \xNN") from None
             position = escape.end()
         data += part[position:]
     return bytes(data)
 
 
-def _iter_literals(text: str) -> Iterator[re.Match[str]]:
-    """Yield the quoted literals, in linear time."""
-    # After a quote that is never closed, no later one of its kind is. Trying each would scan the rest again.
-    unclosed_quotes: set[str] = set()
-    position = 0
-    while opening := _OPENING_QUOTE.search(text, position):
-        position = opening.end()
-        if opening["quote"] in unclosed_quotes:
-            continue
-        literal = _STRING_LITERAL.match(text, opening.start())
-        if literal is None:
-            unclosed_quotes.add(opening["quote"])
-        else:
-            position = literal.end()
-            yield literal
+def _find_literals(text: str) -> list[re.Match[str]]:
+    """Return the adjacent quoted literals, or none if an escape comes before any quote.
+
+    Raises ``DumpError`` if the text around them has more data.
+    """
+    before = _BEFORE_LITERALS.match(text)
+    assert before is not None
+    position = before.end()
+    if text.startswith("\\", position):
+        return []
+
+    literals = []
+    while literal := _STRING_LITERAL.match(text, position):
+        literals.append(literal)
+        gap = _BETWEEN_LITERALS.match(text, literal.end())
+        assert gap is not None
+        position = gap.end()
+
+    more_data = _MORE_DATA.search(text, position)
+    if not literals:
+        raise DumpError("a quote is not closed; put the whole string in quotes")
+    reject_operands(before=before[0], after=text, after_start=literals[-1].end())
+    if more_data is not None:
+        entry = text[position:].split(maxsplit=1)[0]
+        raise DumpError(f"cannot read {quote_entry(entry)} between the quoted strings; paste only the bytes")
+    return literals
+
+
+def _reject_spaced_escapes(text: str) -> None:
+    """Reject unquoted text in which spaces separate the escapes, since they would be read as bytes."""
+    escape_count = text.count("\\")
+    spaced_count = sum(1 for _ in _ESCAPE_BEFORE_SPACE.finditer(text))
+    if spaced_count and spaced_count >= escape_count - 1 and (escape_count > 1 or "  " in text):
+        raise DumpError(f"a space follows each escape; put the string in quotes if those are bytes, or {DUMP_ADVICE}")
 
 
 def _has_ambiguous_octal(parts: list[bytes]) -> bool:

@@ -10,7 +10,8 @@ import pytest
 
 from kafkaproto import DecodeError, SchemaError
 from kafkaproto.captures.capture import read_capture
-from kafkaproto.captures.dumps import DumpError, read_dump
+from kafkaproto.captures.dump_errors import DumpError
+from kafkaproto.captures.dumps import read_dump
 from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.captures.pcap_reader import read_packets
 from kafkaproto.config import ConfigError

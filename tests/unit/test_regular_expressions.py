@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.captures.dump_errors import DumpError
 from kafkaproto.captures.escapes import parse_escaped_string
 from kafkaproto.security.jaas import parse_jaas, parse_jaas_file
 from kafkaproto.text_files import parse_toml
@@ -72,9 +73,13 @@ def test_dotted_config_name_has_no_empty_part(name, is_valid):
     assert is_config_name(name) is is_valid
 
 
-@pytest.mark.parametrize(("text", "data"), [(r"""'a\"b' """, b'a"b'), (r""""a\"b 'c' 'd' """, b"cd")])
-def test_unclosed_quote_hides_no_literal_in_other_quotes(text, data):
-    assert parse_escaped_string(text) == data
+def test_literal_may_have_the_other_kind_of_quote():
+    assert parse_escaped_string(r"""'a\"b' """) == b'a"b'
+
+
+def test_literals_after_an_unclosed_quote_are_rejected():
+    with pytest.raises(DumpError, match="not closed"):
+        parse_escaped_string(r""""a\"b 'c' 'd' """)
 
 
 def parse_environment_file(text):
@@ -109,7 +114,7 @@ def identify_format(text):
 )
 def test_hostile_input_takes_linear_time(parse, start, piece, end):
     def parse_or_reject(text):
-        with suppress(ValueError):
+        with suppress(ValueError, DumpError):
             parse(text)
 
     assert grows_in_proportion(lambda size: start + piece * size + end, parse_or_reject, size=2000)

@@ -15,7 +15,8 @@ from pathlib import Path
 from typing import IO, Any
 
 from kafkaproto.captures.capture import Capture, read_input, stream_capture
-from kafkaproto.captures.dumps import DumpError, from_base64, from_hex, read_dump
+from kafkaproto.captures.dump_errors import DumpError
+from kafkaproto.captures.dumps import from_base64, from_hex, read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.captures.pcap_reader import Packet, is_capture, read_packets
 from kafkaproto.layout.text import is_printable

@@ -9,7 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.captures.dumps import DumpError, read_dump
+from kafkaproto.captures.dump_errors import DumpError
+from kafkaproto.captures.dumps import read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.layout.text import text_in
 from tests.unit.captures.dump_samples import DUMPS, REQUEST, RESPONSE
@@ -96,7 +97,7 @@ def test_text_column_is_ignored_even_if_it_looks_like_hex() -> None:
     [
         ("000", "3 hexadecimal digits, and two make a byte"),
         ("00 0x", "'x' is not a hexadecimal digit .after 3 digits."),
-        ("0000000 000000 011000 057000\n0000006\n", "octal numbers.* make the dump with xxd"),
+        ("0000000 000000 011000 057000\n0000006\n", "another base.* make the dump with xxd"),
         ("00000000: 00000000 00000000 00000000 00010010 00000000 01011110  .....^\n", "binary digits"),
         ("00000000: 0000 0012\n00000010: 00\n", "the offset 00000010, but there are 4 bytes before it"),
         ("00000000  00 00\n*\n40000000\n", "folded rows cover more than"),

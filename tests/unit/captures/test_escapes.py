@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from kafkaproto.captures.dumps import DumpError, read_dump
+from kafkaproto.captures.dump_errors import DumpError
+from kafkaproto.captures.dumps import read_dump
 
 
 @pytest.mark.parametrize(

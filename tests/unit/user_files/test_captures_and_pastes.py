@@ -8,7 +8,8 @@ import gzip
 import pytest
 
 from kafkaproto.captures.capture import read_capture, read_input
-from kafkaproto.captures.dumps import DumpError, read_dump
+from kafkaproto.captures.dump_errors import DumpError
+from kafkaproto.captures.dumps import read_dump
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect import command_input
 from tests.golden.captures import load_capture
