@@ -81,7 +81,7 @@ class MessageCodec:
         return class_of(self.definitions.by_key(MessageKind.METADATA, api_key))
 
     def _build_hint(self, name: str) -> str:
-        """Return advice for an unknown name: the overlay that has the message, a similar name, or an empty string."""
+        """Return advice for an unknown name: the overlay that has it, an API's messages, a similar name, or nothing."""
         import difflib
 
         from kafkaproto.schema.bundled_index import MESSAGES, OVERLAYS
@@ -94,6 +94,10 @@ class MessageCodec:
                 if full_name in messages:
                     subject = "it" if full_name == name else full_name
                     return f"{subject} is in an overlay: use --overlay {overlay}, or SchemaSet.bundled({overlay!r})"
+
+        api_messages = [f"{name}Request", f"{name}Response"]
+        if all(message in self.definitions for message in api_messages):
+            return f"{' or '.join(api_messages)} is meant?"
 
         similar_names = difflib.get_close_matches(name, self.definitions, n=1)
         if not similar_names:

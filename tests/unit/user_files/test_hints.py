@@ -43,8 +43,13 @@ def test_api_of_an_overlay_names_its_request_and_the_overlay(capsys):
     assert "DecommissionControllerRequest is in an overlay: use --overlay decommission" in capsys.readouterr().err
 
 
+def test_name_of_an_api_suggests_its_request_and_response(capsys):
+    assert main(["decode", "UnregisterController", "0", "0000270600"]) == 2
+    assert "UnregisterControllerRequest or UnregisterControllerResponse is meant?" in capsys.readouterr().err
+
+
 def test_overlay_that_is_in_use_is_not_suggested():
-    with pytest.raises(UnknownMessageError, match=r"DecommissionControllerRe[a-z]+ is meant"):
+    with pytest.raises(UnknownMessageError, match="DecommissionControllerRequest or DecommissionControllerResponse is"):
         SchemaSet.bundled("decommission").schema("DecommissionController")
 
 
