@@ -83,7 +83,10 @@ class SchemaSet(MessageCodec):
         return schemas
 
     def overlaid(self, overlay: str | Path) -> SchemaSet:
-        """Return a new set with one more overlay: the name of a bundled overlay, a directory or a jar."""
+        """Return a new set with one more overlay: the name of a bundled overlay, a directory or a jar.
+
+        Raises ``SchemaError`` if the overlay is invalid or inconsistent, such as a request without its response.
+        """
         return SchemaSet(self.definitions.overlaid(overlay_entries(overlay)))
 
     def request_header_version(self, api_key: int, version: int) -> int:

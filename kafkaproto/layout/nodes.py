@@ -12,6 +12,9 @@ import uuid
 from enum import Enum
 from typing import NamedTuple
 
+# The codecs see only layouts, so they get this limit from here.
+from kafkaproto.schema.limits import MAX_TAG as MAX_TAG  # noqa: PLC0414
+
 
 class Scalar(Enum):
     """Types of fixed size, as definitions spell them. Their bytes are big endian."""
@@ -187,9 +190,6 @@ MAX_ELEMENTS = 1_000_000
 
 MAX_TAGS = 10_000
 """The maximum number of tagged fields in a section that is read. Kafka 4.4 has the same limit."""
-
-MAX_TAG = 2**31 - 2
-"""The highest tag that Kafka writes. It keeps tags in a signed int, and uses the highest one as an end mark."""
 
 MAX_VARINT_BYTES = 5
 """The maximum size of an unsigned varint, which has 32 bits in groups of seven."""

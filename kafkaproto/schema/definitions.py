@@ -16,6 +16,7 @@ from kafkaproto.errors import SchemaError, UnknownMessageError
 from kafkaproto.schema import bundled_index
 from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.schema.model import MessageKind, MessageSchema
+from kafkaproto.schema.overlay_checks import check_apis, check_replacements
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.schema.sources import Entry, path_entries
 
@@ -67,8 +68,15 @@ class Definitions(Mapping[str, MessageSchema]):
         return self[entry.name]
 
     def overlaid(self, entries: Iterable[Entry]) -> Definitions:
-        """Return a new set with additional definitions, which may replace definitions of this set."""
-        return Definitions(entries, below=self._entries)
+        """Return a new set with additional definitions, which may replace definitions of this set.
+
+        Raises ``SchemaError`` if they conflict with this set, or are inconsistent.
+        """
+        overlay = list(entries)
+        check_replacements(overlay, self._entries)
+        definitions = Definitions(overlay, below=self._entries)
+        check_apis(overlay, definitions)
+        return definitions
 
 
 def _merge_entries(base: Mapping[str, Entry], overlay: Iterable[Entry]) -> dict[str, Entry]:
@@ -82,7 +90,9 @@ def _merge_entries(base: Mapping[str, Entry], overlay: Iterable[Entry]) -> dict[
         if entry.name in merged:
             existing_file = merged[entry.name].file
             raise SchemaError(
-                f"{entry.name} is defined in {existing_file} already, and this one does not replace it", file=entry.file
+                f"{entry.name} is defined in {existing_file} already, and this one does not replace it "
+                f'("replaces": "{entry.name}")',
+                file=entry.file,
             )
         merged[entry.name] = entry
     return merged

@@ -29,3 +29,6 @@ A jar of 1 MB can unpack to 1 GB. Kafka's definitions have 0.7 million character
 
 MAX_SOURCE_FIELDS = 200_000
 """The maximum total number of fields from one source, counted once per version. A Kafka release has 7,362."""
+
+MAX_TAG = 2**31 - 2
+"""The highest tag that Kafka writes. It keeps tags in a signed int, and uses the highest one as an end mark."""

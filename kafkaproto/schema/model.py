@@ -137,6 +137,8 @@ class MessageSchema:
     latest_version_unstable: bool = False
     replaces: str = ""
     file: str = ""
+    text: str = field(default="", repr=False)
+    """The content of the file."""
     about: str = ""
     facts: Mapping[str, object] = field(default_factory=dict)
     """The raw values of ``headerVersions`` and ``deprecatedVersions``."""

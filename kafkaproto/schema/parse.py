@@ -14,7 +14,7 @@ from typing import NamedTuple, NoReturn
 
 from kafkaproto.errors import SchemaError
 from kafkaproto.schema.defaults import parse_default
-from kafkaproto.schema.limits import MAX_CHARACTERS, MAX_DEPTH, MAX_FIELDS, MAX_NAME
+from kafkaproto.schema.limits import MAX_CHARACTERS, MAX_DEPTH, MAX_FIELDS, MAX_NAME, MAX_TAG
 from kafkaproto.schema.model import (
     ArrayType,
     Default,
@@ -144,6 +144,7 @@ class _Parser:
             latest_version_unstable=self._read_flag(raw, "latestVersionUnstable"),
             replaces=self._read_string(raw, "replaces"),
             file=self.file,
+            text=self.text,
             about=root.about,
             facts={key: raw[key] for key in _MESSAGE_FACTS if key in raw},
             header_versions=self._read_header_versions(raw, valid_versions),
@@ -376,6 +377,8 @@ class _Parser:
         except ValueError:
             self.fail(f"tag {raw['tag']!r} is not a number")
 
+        if not 0 <= tag <= MAX_TAG:
+            self.fail(f"tag {tag} is not between 0 and {MAX_TAG}")
         if not tagged:
             self.fail("a tag without taggedVersions")
         if tagged.highest != OPEN_END:
@@ -387,9 +390,16 @@ class _Parser:
         return tag
 
     def _check_tags(self, fields: Iterable[FieldSpec]) -> None:
-        tags = sorted(spec.tag for spec in fields if spec.tag is not None)
-        if tags != list(range(len(tags))):
-            self.fail(f"tags must be 0, 1, 2 …, each once; they are {', '.join(map(str, tags))}")
+        """Reject a duplicate tag.
+
+        Unlike Kafka's generator, this allows gaps. Forks use high tags, with which Kafka's next tag cannot collide.
+        """
+        names_by_tag: dict[int, str] = {}
+        for spec in fields:
+            if spec.tag in names_by_tag:
+                self.fail(f"{names_by_tag[spec.tag]} and {spec.name} both have the tag {spec.tag}")
+            if spec.tag is not None:
+                names_by_tag[spec.tag] = spec.name
 
     def _read_name(self, raw: _JsonObject) -> str:
         name = raw.get("name")

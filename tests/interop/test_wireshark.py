@@ -20,6 +20,7 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
     UnregisterControllerResponse,
 )
+from kafkaproto.messages.base import UnknownTag
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -29,6 +30,7 @@ from kafkaproto.schema.names import snake_case
 from tests.golden.captures import load_capture
 from tests.interop.tshark import ERROR_FILTER, Tshark, write_tshark_inputs
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
+from tests.unit.codec.forks import FORK_TAG, REQUEST, build_tagged_field, copy_definition, write_overlay
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 from tests.unit.user_files.samples import DATA
@@ -271,3 +273,14 @@ def test_raw_sasl_tokens_after_handshake_v0_are_recognized(tmp_path: Path) -> No
         "SASL token",
         "Metadata v12 request",
     ]
+
+
+def test_high_tag_of_a_fork_is_dissected_between_unknown_tags(tmp_path: Path) -> None:
+    fork = BUNDLED.overlaid(write_overlay(tmp_path, copy_definition(REQUEST, build_tagged_field("Note", "string"))))
+    unknown = (UnknownTag(FORK_TAG - 1, b"a"), UnknownTag(FORK_TAG + 1, b"bc"))
+    frame = fork.encode_request(fork.message(REQUEST)(note="gone", unknown_tagged_fields=unknown), 0)
+    capture = CaptureBuilder()
+    capture.add(frame, fork.explain_request(frame), by_client=True)
+
+    details = Tshark(tmp_path, capture.to_bytes(), fork).run("-O", "kafkaproto")
+    assert re.search(r"tag 9999: 1 bytes\s+note: gone\s+tag 10001: 2 bytes", details), details

@@ -16,18 +16,18 @@ _CAPTURE_NAME = "capture.pcap"
 _SCRIPT_NAME = "kafkaproto.lua"
 
 
-def write_tshark_inputs(directory: Path, capture: bytes) -> None:
+def write_tshark_inputs(directory: Path, capture: bytes, schemas: SchemaSet | None = None) -> None:
     """Write the capture and the dissector. If tshark is not installed, skip the test, or fail it in CI."""
     require_program("tshark")
     (directory / _CAPTURE_NAME).write_bytes(capture)
-    (directory / _SCRIPT_NAME).write_text(dissector(SchemaSet.bundled()), "utf-8")
+    (directory / _SCRIPT_NAME).write_text(dissector(schemas or SchemaSet.bundled()), "utf-8")
 
 
 class Tshark:
     """Writes one capture to a directory, and reads it with the dissector."""
 
-    def __init__(self, directory: Path, capture: bytes) -> None:
-        write_tshark_inputs(directory, capture)
+    def __init__(self, directory: Path, capture: bytes, schemas: SchemaSet | None = None) -> None:
+        write_tshark_inputs(directory, capture, schemas)
         self._capture = directory / _CAPTURE_NAME
         self._script = directory / _SCRIPT_NAME
 

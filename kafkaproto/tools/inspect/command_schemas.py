@@ -6,6 +6,7 @@ A *layout* has the fields of one version of a message, with their order and enco
 from __future__ import annotations
 
 import argparse
+import json
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
@@ -30,6 +31,7 @@ _EXAMPLES = """\
   kafkaproto schemas list
   kafkaproto schemas show MetadataRequest          all versions, as the definition has them
   kafkaproto schemas show MetadataRequest 12       one version, in the order of its bytes
+  kafkaproto schemas show FetchRequest --source    the definition's file, to copy into an overlay
   kafkaproto schemas diff kafka_2.13-4.2.1/libs kafka_2.13-4.4.0/libs"""
 
 _DIFF_NOTES = f"""\
@@ -38,7 +40,10 @@ A and B are each a jar, a directory of jars or of *.json, or "bundled" (Kafka {B
 overlay on top). Compare like with like: kafka-clients alone lacks what kafka-metadata and other jars carry.
 
 "-" only A has it, "+" only B has it, "~" it differs. Of a version that only B has, what differs from the version before
-is shown ("new version"). Exit code: 0 no difference, 1 some, 2 invalid arguments or an unreadable source."""
+is shown ("new version"). "breaking" lists the versions that both have, but in which one may reject or misread the
+other's bytes, as after a new untagged field.
+
+Exit code: 0 no difference, 1 some, 2 invalid arguments or an unreadable source."""
 
 
 def load_set(sources: Sequence[str], overlays: Sequence[str]) -> SchemaSet:
@@ -64,6 +69,9 @@ def add_schemas(parser: argparse.ArgumentParser, add_sources: Callable[[argparse
     show_parser = commands.add_parser("show", help="one message: its definition, or the layout of one version")
     show_parser.add_argument("message", metavar="NAME")
     show_parser.add_argument("version", metavar="VERSION", nargs="?", type=int)
+    show_parser.add_argument(
+        "--source", action="store_true", help="print the whole definition in Kafka's format, as an overlay needs it"
+    )
     add_sources(show_parser)
     add_format(show_parser)
     show_parser.set_defaults(command=_show_message)
@@ -87,11 +95,21 @@ def _list_messages(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 def _show_message(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     schema = schemas.schema(arguments.message)
     as_json = arguments.format == "json"
-    if arguments.version is None:
+    if arguments.source:
+        if arguments.version is not None:
+            raise UsageError("--source takes no VERSION, since a definition has all versions")
+        _show_source(schema)
+    elif arguments.version is None:
         _show_all_versions(schema, as_json=as_json)
     else:
         _show_version(schema, arguments.version, as_json=as_json)
     return SUCCESS
+
+
+def _show_source(schema: MessageSchema) -> None:
+    """Print a definition's file. Unprintable characters get JSON's escapes, so that it is safe and remains valid."""
+    text = schema.text.replace("\r\n", "\n").rstrip()
+    print("".join(char if char.isprintable() or char in "\n\t" else json.dumps(char)[1:-1] for char in text))
 
 
 def _show_all_versions(schema: MessageSchema, *, as_json: bool) -> None:

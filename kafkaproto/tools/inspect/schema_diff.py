@@ -16,6 +16,7 @@ from typing import NamedTuple
 
 from kafkaproto.explanation.types import fields_of, type_name
 from kafkaproto.jsonform import JsonValue
+from kafkaproto.layout.compatibility import is_compatible
 from kafkaproto.layout.nodes import Layout
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.schema.model import MessageSchema
@@ -53,11 +54,15 @@ class FieldChange:
 
 @dataclass(frozen=True, slots=True)
 class MessageChange:
-    """A message that differs between the sets. ``facts`` maps each changed property to its old and new value."""
+    """A message that differs between the sets. ``facts`` maps each changed property to its old and new value.
+
+    ``breaking_versions`` are the versions that both sets have, but in which they cannot read each other's bytes.
+    """
 
     name: str
     facts: dict[str, tuple[JsonValue, JsonValue]]
     fields: tuple[FieldChange, ...]
+    breaking_versions: tuple[int, ...]
 
     def to_json(self) -> dict[str, JsonValue]:
         """Return the change as a value for ``json.dumps``."""
@@ -65,6 +70,7 @@ class MessageChange:
             "name": self.name,
             "facts": {key: [before, after] for key, (before, after) in self.facts.items()},
             "fields": [field.to_json() for field in self.fields],
+            "breakingVersions": list(self.breaking_versions),
         }
 
 
@@ -106,7 +112,7 @@ def compare(first: SchemaSet, second: SchemaSet) -> SetDiff:
     changed = []
     for name in sorted(first_names & second_names):
         change = _compare_messages(first.schema(name), second.schema(name))
-        if change.facts or change.fields:
+        if change.facts or change.fields or change.breaking_versions:
             changed.append(change)
     return SetDiff(removed, added, tuple(changed))
 
@@ -118,7 +124,12 @@ def _compare_messages(before: MessageSchema, after: MessageSchema) -> MessageCha
     for key, old_value in old_facts.items():
         if key not in _IGNORED_FACTS and old_value != new_facts[key]:
             changed_facts[key] = (old_value, new_facts[key])
-    return MessageChange(after.name, changed_facts, _compare_fields(before, after))
+    breaking_versions = tuple(
+        version
+        for version in before.valid_versions & after.valid_versions
+        if not is_compatible(resolve(before, version).root, resolve(after, version).root)
+    )
+    return MessageChange(after.name, changed_facts, _compare_fields(before, after), breaking_versions)
 
 
 def _compare_fields(before: MessageSchema, after: MessageSchema) -> tuple[FieldChange, ...]:
@@ -179,6 +190,9 @@ def diff_lines(diff: SetDiff) -> Iterator[Line]:
             yield [("name", f"    {key}: "), ("value", f"{_format_fact(before)} → {_format_fact(after)}")]
         for field in message.fields:
             yield _format_field_change(field)
+        if message.breaking_versions:
+            versions = _format_versions(message.breaking_versions)
+            yield [("removed", f"    breaking: the two sets cannot exchange {versions}")]
 
 
 def _summarize_message(schema: MessageSchema) -> str:

@@ -415,7 +415,7 @@ async def explain_request(clusters: Clusters, number: int, offset: int) -> Mappi
         raise NotFoundError(f"request {offset} was evicted (--max-request-history); the oldest is {oldest_offset}")
     if index >= len(mock.received):
         raise NotFoundError(f"cluster {number} has no request {offset}")
-    return explain_received(mock.received[index], mock.cluster.state.schema_set)
+    return explain_received(mock.received[index], mock.cluster.schema_set)
 
 
 @_route("DELETE", "/clusters/{number}/requests", status=204)

@@ -23,6 +23,7 @@ from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
 if TYPE_CHECKING:
+    from kafkaproto.sets import SchemaSet
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.listener.server import OpenListener
@@ -99,6 +100,11 @@ class Cluster:
     def state(self) -> NodeState:
         """The state of an arbitrary node. The committed image is the same on every node."""
         return self._running.latest.controller.state
+
+    @property
+    def schema_set(self) -> SchemaSet:
+        """The messages of an arbitrary node's listeners, which include those of ``--overlay``."""
+        return self._running.latest.handler.schema_set
 
     @property
     def nodes(self) -> Mapping[int, Node]:

@@ -6,15 +6,15 @@ handler gets a default response.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Mapping
+from collections.abc import Awaitable, Iterable, Mapping
 from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TYPE_CHECKING, TypeVar, cast
 
 from kafkaproto.errors import UnknownMessageError
 from kafkaproto.messages.base import Message, Struct
 from kafkaproto.messages.classes import class_of
-from kafkaproto.schema.model import MessageKind
+from kafkaproto.schema.model import MessageKind, StructSpec
 from mockcontroller.exchange.requests import Reply, RequestCheck, RequestContext
 from mockcontroller.handlers.registry import handler_of
 from mockcontroller.options.overlay import load_overlay
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from mockcontroller.options.listener_config import ListenerKind
 
 M = TypeVar("M", bound=Message)
-_StructT = TypeVar("_StructT", bound=Struct)
 
 
 class OverlayAdapter:
@@ -105,18 +104,26 @@ def recast(message: Message, target: type[M]) -> M:
     """Convert a message to another class. Fields that both classes have are kept, and the others get their defaults."""
     if isinstance(message, target):
         return message
-    return _recast_struct(message, target, target.STRUCTS)
+    return cast("M", _recast_struct(message, target.schema().root, target))
 
 
-def _recast_struct(source: Struct, target: type[_StructT], struct_classes: Mapping[str, type[Struct]]) -> _StructT:
-    """Convert a struct. Each nested struct becomes the class of the same name in ``struct_classes``."""
+def _recast_struct(source: Struct, target: StructSpec, message_class: type[Message]) -> Struct:
+    """Convert a struct to its counterpart in ``message_class``. A field's name, not its type's, identifies that."""
+    schema = message_class.schema()
 
-    def recast_value(value: object) -> object:
+    def recast_value(value: object, struct: StructSpec | None) -> object:
+        if struct is None or value is None:
+            return value
         if isinstance(value, Struct):
-            return _recast_struct(value, struct_classes[type(value).__name__], struct_classes)
-        if isinstance(value, list):
-            return [recast_value(element) for element in value]
-        return value
+            return _recast_struct(value, struct, message_class)
+        return [recast_value(element, struct) for element in cast("Iterable[Struct]", value)]
 
-    fields = {name: recast_value(getattr(source, name)) for name in target.FIELDS if name in source.FIELDS}
-    return target(**fields)
+    fields = {
+        spec.attribute: recast_value(getattr(source, spec.attribute), schema.struct_of(spec))
+        for spec in target.fields
+        if spec.attribute in source.FIELDS
+    }
+    struct_class = message_class if target is schema.root else message_class.STRUCTS[target.name]
+    result = struct_class(**fields)
+    result.unknown_tagged_fields = source.unknown_tagged_fields
+    return result

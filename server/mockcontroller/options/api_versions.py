@@ -27,7 +27,7 @@ def list_api_versions(
     """Return the lowest and highest version by API key, in ascending order of the keys.
 
     The result has every API of the release for that kind of listener, whether or not a handler serves it, except for
-    the versions that Kafka 4.0 removed. An API that an overlay defines has the overlay's versions.
+    the versions that Kafka 4.0 removed. An API that an overlay defines has the overlay's versions and listeners.
     """
     apis_since_4_0 = facts.apis if is_since(facts.release, "4.0") else release_facts("4.0").apis
     version_ranges = {}
@@ -40,7 +40,14 @@ def list_api_versions(
             version_ranges[key] = (apis_since_4_0[key].min, api.max)
 
     for overlay in overlays:
-        version_ranges |= _list_overlay_versions(overlay, listener)
+        for entry in overlay_entries(overlay):
+            if entry.kind is not MessageKind.REQUEST or entry.api_key is None:
+                continue
+            request = entry.load()
+            if request.valid_versions and listener in request.listeners:
+                version_ranges[entry.api_key] = (request.valid_versions.lowest, request.valid_versions.highest)
+            else:
+                version_ranges.pop(entry.api_key, None)
     return dict(sorted(version_ranges.items()))
 
 
@@ -53,17 +60,6 @@ def explain_missing_version(facts: ReleaseFacts, listener: ListenerKind, api_key
     if api.min <= version <= api.max and not kept.min <= version <= kept.max:
         return f"Kafka {facts.release} serves it, but the mock lacks the versions that 4.0 removed"
     return None
-
-
-def _list_overlay_versions(overlay: str | Path, listener: ListenerKind) -> dict[int, tuple[int, int]]:
-    version_ranges = {}
-    for entry in overlay_entries(overlay):
-        if entry.kind is MessageKind.REQUEST and entry.api_key is not None:
-            definition = entry.load()
-            if listener in definition.listeners:
-                versions = definition.valid_versions
-                version_ranges[entry.api_key] = (versions.lowest, versions.highest)
-    return version_ranges
 
 
 def parse_version_limits(

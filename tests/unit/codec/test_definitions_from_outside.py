@@ -188,7 +188,7 @@ def test_definition_at_the_limits_supports_every_operation(tmp_path: Path, sourc
         pytest.param(
             dump_definition(build_definition(build_field("A", tag=2**31, taggedVersions="0+"))),
             "Sample",
-            "they are 2147483648",
+            "tag 2147483648 is not between",
             id="a tag",
         ),
         pytest.param(

@@ -14,6 +14,7 @@ from kafkaproto.messages.static_configs import BrokerRegistrationRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.directories import bundled_directory
 from tests.releases import NEWEST
+from tests.unit.codec.forks import REQUEST, RESPONSE, copy_definition, write_overlay
 from tests.unit.codec.samples import build_definition, build_field, dump_definition
 from tests.unit.codec.schema_sets import (
     DEFINITION_COUNT,
@@ -95,3 +96,72 @@ def test_custom_overlay_replaces_a_definition(tmp_path: Path) -> None:
     assert schemas.record(CLEAR_ELR_RECORD_KEY).FIELDS == ("note",)
     assert BUNDLED.record(CLEAR_ELR_RECORD_KEY).FIELDS == ("topic_name",)
     assert len(schemas.names) == DEFINITION_COUNT
+
+
+NEW_API = {"apiKey": 1000, "replaces": None}
+
+
+@pytest.mark.parametrize(
+    ("definitions", "error"),
+    [
+        pytest.param(
+            [copy_definition(REQUEST, validVersions="0-1")],
+            f"validVersions is 0-1, but 0 in its response {RESPONSE}",
+            id="only the request has a new version",
+        ),
+        pytest.param(
+            [copy_definition(RESPONSE, validVersions="0-1")],
+            f"validVersions is 0-1, but 0 in its request {REQUEST}",
+            id="only the response has a new version",
+        ),
+        pytest.param(
+            [copy_definition(REQUEST, flexibleVersions="none")],
+            rf"flexibleVersions is none, but 0\+ in its response {RESPONSE}",
+            id="only one is flexible",
+        ),
+        pytest.param(
+            [copy_definition(REQUEST, name="NewRequest", **NEW_API)],
+            "no response has its apiKey 1000",
+            id="no response",
+        ),
+        pytest.param(
+            [copy_definition(RESPONSE, name="NewResponse", **NEW_API)],
+            "no request has its apiKey 1000",
+            id="no request",
+        ),
+        pytest.param(
+            [copy_definition(REQUEST, name="NewRequest", apiKey=None, replaces=None)],
+            "apiKey is missing",
+            id="no API key",
+        ),
+        pytest.param(
+            [copy_definition(name, name=f"New{name}", apiKey=1000) for name in (REQUEST, RESPONSE)],
+            f"apiKey 1000, but replaces {REQUEST}, which has type request and apiKey 94",
+            id="a new API still replaces its template",
+        ),
+        pytest.param(
+            [copy_definition(RESPONSE, replaces=REQUEST)],
+            f"has type response and apiKey 94, but replaces {REQUEST}",
+            id="a response replaces a request",
+        ),
+        pytest.param(
+            [copy_definition(REQUEST), copy_definition(REQUEST)],
+            f"replaces {REQUEST}, and so does fork/0-{REQUEST}.json",
+            id="a second copy",
+        ),
+        pytest.param(
+            [copy_definition(RESPONSE, headerVersions={"0+": "9"})],
+            "needs version 9 of ResponseHeader, which has 0-1",
+            id="an undefined header",
+        ),
+    ],
+)
+def test_inconsistent_overlay_is_rejected_when_it_is_loaded(definitions, error, tmp_path: Path) -> None:
+    with pytest.raises(SchemaError, match=error) as caught:
+        BUNDLED.overlaid(write_overlay(tmp_path, *definitions))
+    assert caught.value.file.startswith("fork/")
+
+
+def test_copy_of_every_bundled_definition_is_a_consistent_overlay(tmp_path: Path) -> None:
+    overlay = write_overlay(tmp_path, *map(copy_definition, BUNDLED.names))
+    assert summarize(BUNDLED.overlaid(overlay)) == summarize(BUNDLED)

@@ -201,14 +201,20 @@ def build_struct(name: str, *fields: Definition, versions: str = "0+") -> Defini
         pytest.param(
             build_definition(build_field("A", **TAG_0), build_field("B", **TAG_0)),
             "Sample",
-            "each once; they are 0, 0",
+            "A and B both have the tag 0",
             id="duplicate tag",
         ),
         pytest.param(
-            build_definition(build_field("A", **TAG_0), build_field("B", tag=2, taggedVersions="0+")),
-            "Sample",
-            "they are 0, 2",
-            id="a tag left out",
+            build_definition(build_field("A", tag=-1, taggedVersions="0+")),
+            "Sample.A",
+            "tag -1 is not between 0 and 2147483646",
+            id="a negative tag",
+        ),
+        pytest.param(
+            build_definition(build_field("A", tag=2**31 - 1, taggedVersions="0+")),
+            "Sample.A",
+            "tag 2147483647 is not between 0 and 2147483646",
+            id="a tag that Kafka cannot write",
         ),
         pytest.param(
             build_definition(build_field("A", tag=0)),

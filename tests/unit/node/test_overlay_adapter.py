@@ -17,8 +17,13 @@ from kafkaproto import SchemaSet
 from kafkaproto.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages.base import Message
+from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
+from mockcontroller.embedded.json_views import explain_received
+from mockcontroller.exchange.identification import MOCK_TAG
+from tests.unit.codec.forks import REQUEST, RESPONSE, build_tagged_field, copy_definition, write_overlay
+from tests.unit.codec.samples import build_field
 from tests.unit.docs.console import ROOT, Session
 from tests.unit.docs.pages import Reader
 
@@ -109,3 +114,65 @@ def test_message_that_the_static_configs_option_replaces_cannot_be_replaced_agai
 def test_missing_overlay_directory_is_rejected() -> None:
     with pytest.raises(OptionError, match="overlay nowhere"), running(overlay="nowhere"):
         pytest.fail("the mock started")
+
+
+def test_request_version_without_its_response_is_rejected_at_the_start(tmp_path: Path) -> None:
+    overlay = write_overlay(tmp_path, copy_definition(REQUEST, validVersions="0-1"))
+    assert f"but 0 in its response {RESPONSE}" in fail_to_start(overlay=overlay)
+
+
+def test_request_without_listeners_is_rejected(tmp_path: Path) -> None:
+    overlay = write_overlay(tmp_path, copy_definition(REQUEST, listeners=None))
+    assert f"{REQUEST}: listeners must have" in fail_to_start(overlay=overlay)
+
+
+def test_field_whose_values_the_handler_cannot_use_is_rejected(tmp_path: Path) -> None:
+    overlay = write_overlay(tmp_path, copy_definition(REQUEST, fields=[build_field("ControllerId", "string")]))
+    error = fail_to_start(overlay=overlay)
+    assert f"{REQUEST}.ControllerId: has type string, but the mock's handler needs integer" in error
+
+
+def test_high_tag_of_a_fork_is_received_and_explained(tmp_path: Path) -> None:
+    overlay = write_overlay(tmp_path, copy_definition(REQUEST, build_tagged_field("Note", "string")))
+    fork = SchemaSet.bundled().overlaid(overlay)
+    with running(overlay=overlay, register=[f"{STALE_ID}=4.0"]) as mock:
+        response = send_request(mock.port, fork, REQUEST, version=0, controller_id=STALE_ID, note="gone")
+        assert response.error_code == ErrorCode.NONE
+        assert STALE_ID not in mock.registrations
+        assert mock.received[-1].body.note == "gone"
+        rows = explain_received(mock.received[-1], mock.cluster.schema_set)["rows"]
+        assert "gone" in [row["value"] for row in rows if row["path"] == "body.note"]
+
+
+def ask_api_versions(overlay: Path, **fields):
+    with running(overlay=overlay) as mock:
+        software = {"client_software_name": "test", "client_software_version": "1"}
+        return send_request(mock.port, SchemaSet.bundled(), "ApiVersionsRequest", version=3, **software, **fields)
+
+
+def test_replaced_messages_keep_their_unknown_tags(tmp_path: Path) -> None:
+    tagged = build_tagged_field("Note", "string", versions="3+")
+    definitions = [copy_definition(name, tagged) for name in ("ApiVersionsRequest", "ApiVersionsResponse")]
+    response = ask_api_versions(write_overlay(tmp_path, *definitions), unknown_tagged_fields=(MOCK_TAG,))
+    assert response.unknown_tagged_fields == (MOCK_TAG,)
+
+
+def test_overlay_may_rename_a_struct(tmp_path: Path) -> None:
+    text = json.dumps(copy_definition("ApiVersionsResponse"))
+    renamed = text.replace('"[]ApiVersion"', '"[]ForkApiVersion"')
+    assert renamed != text
+    response = ask_api_versions(write_overlay(tmp_path, json.loads(renamed)))
+    assert ApiKey.UNREGISTER_CONTROLLER in [api.api_key for api in response.api_keys]
+
+
+@pytest.mark.parametrize(
+    "definitions",
+    [
+        pytest.param([copy_definition(REQUEST, listeners=["broker"])], id="another listener"),
+        pytest.param([copy_definition(name, validVersions="none") for name in (REQUEST, RESPONSE)], id="no versions"),
+    ],
+)
+def test_api_that_the_overlay_withdraws_is_not_advertised(definitions, tmp_path: Path) -> None:
+    api_keys = [api.api_key for api in ask_api_versions(write_overlay(tmp_path, *definitions)).api_keys]
+    assert ApiKey.UNREGISTER_BROKER in api_keys
+    assert ApiKey.UNREGISTER_CONTROLLER not in api_keys

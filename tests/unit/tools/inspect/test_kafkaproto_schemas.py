@@ -18,7 +18,9 @@ import kafkaproto
 from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.unit.codec.forks import build_tagged_field
 from tests.unit.codec.samples import build_definition, build_field, dump_definition
+from tests.unit.codec.schema_sets import write_definitions
 from tests.unit.tools.inspect.command_runs import FRAME, NAME, Capture, run_failing
 
 # The exit codes of the command.
@@ -163,6 +165,7 @@ def test_diff_reports_added_removed_changed_and_reordered_fields(capsys: Capture
         "    ~ kind: int8 → int16  (versions 0-2)",
         "    ~ order of fields: first, second, kind → second, first, kind  (versions 0-2)",
         "    + new: bool, default true  (versions 1-2)",
+        "    breaking: the two sets cannot exchange versions 0-2",
     ]
 
 
@@ -174,6 +177,58 @@ def test_json_diff_reports_removed_messages_and_added_fields(capsys: Capture, re
     added = {"path": "gone", "before": None, "after": "compact string", "versions": [0, 1, 2], "newVersions": False}
     (sample,) = output["changed"]
     assert added in sample["fields"]
+
+
+FIRST = build_field("First")
+SECOND = build_field("Second")
+NOTE = build_tagged_field("Note", "int8")
+ALL_VERSIONS = [0, 1, 2]
+
+
+@pytest.mark.parametrize(
+    ("old_fields", "new_fields", "breaking_versions"),
+    [
+        pytest.param([FIRST], [FIRST, build_field("New", versions="2+")], [2], id="new untagged field"),
+        pytest.param([FIRST], [FIRST, build_field("New", versions="3+")], [], id="field of a new version"),
+        pytest.param([FIRST], [FIRST, NOTE], [], id="new tagged field"),
+        pytest.param([FIRST], [FIRST, build_tagged_field("Tagged", "Inner", fields=[SECOND])], [], id="tagged struct"),
+        pytest.param([FIRST], [SECOND], [], id="renamed field"),
+        pytest.param([FIRST, SECOND], [SECOND, FIRST], ALL_VERSIONS, id="swapped fields"),
+        pytest.param([FIRST], [build_field("First", "int64")], ALL_VERSIONS, id="wider field"),
+        pytest.param([FIRST], [FIRST | {"default": "1"}], [], id="default of an untagged field"),
+        pytest.param([NOTE], [NOTE | {"default": "1"}], ALL_VERSIONS, id="default of a tagged field"),
+        pytest.param([NOTE], [NOTE | {"tag": 0}], ALL_VERSIONS, id="another tag"),
+        pytest.param([build_tagged_field("Note", "int8", versions="1+")], [NOTE], [0], id="tag in an older version"),
+        pytest.param(
+            [build_field("Items", "[]Item", fields=[FIRST])],
+            [build_field("Items", "[]Item", fields=[FIRST, SECOND])],
+            ALL_VERSIONS,
+            id="new nested field",
+        ),
+    ],
+)
+def test_diff_names_the_versions_that_a_change_breaks(old_fields, new_fields, breaking_versions, tmp_path, capsys):
+    before = write_definitions(tmp_path / "a", Sample=dump_definition(build_definition(*old_fields)))
+    new_definition = build_definition(*new_fields, validVersions="0-3")
+    after = write_definitions(tmp_path / "b", Sample=dump_definition(new_definition))
+    assert main(["schemas", "diff", str(before), str(after), "--json"]) == SETS_DIFFER
+    (sample,) = json.loads(capsys.readouterr().out)["changed"]
+    assert sample["breakingVersions"] == breaking_versions
+
+
+def test_source_of_a_definition_is_its_file(capsys: Capture) -> None:
+    assert main(["schemas", "show", NAME, "--source"]) == 0
+    assert capsys.readouterr().out == (bundled_directory() / "message" / f"{NAME}.json").read_text("utf-8")
+
+
+def test_source_has_no_control_characters(capsys: Capture, tmp_path: Path) -> None:
+    directory = write_definitions(tmp_path, Sample="// \x1b[2J\r\n" + dump_definition(build_definition()))
+    assert main(["schemas", "show", "Sample", "--source", "--schemas", str(directory)]) == 0
+    assert capsys.readouterr().out.startswith("// \\u001b[2J\n{")
+
+
+def test_source_of_one_version_is_a_usage_error(capsys: Capture) -> None:
+    assert "--source takes no VERSION" in run_failing(capsys, USAGE_ERROR, "schemas", "show", NAME, "0", "--source")
 
 
 def test_diff_of_a_missing_path_is_a_usage_error(capsys: Capture, tmp_path: Path) -> None:
