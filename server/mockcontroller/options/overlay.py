@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from functools import cache
+from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -78,7 +78,8 @@ def _describe_values(field_type: FieldType) -> str:
     return "integer" if "int" in field_type.value else field_type.value
 
 
-@cache
+# The size is limited, since each test of a suite may have an overlay of its own.
+@lru_cache(maxsize=16)
 def load_overlay(overlay: Path, *bundled_overlays: str) -> SchemaSet:
     """Return Kafka's messages with the bundled overlays and ``overlay`` applied. All nodes of a process share them."""
     from kafkaproto.sets import SchemaSet
