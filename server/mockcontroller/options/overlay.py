@@ -78,10 +78,20 @@ def _describe_values(field_type: FieldType) -> str:
     return "integer" if "int" in field_type.value else field_type.value
 
 
+def load_overlay(overlay: Path, *bundled_overlays: str) -> SchemaSet:
+    """Return Kafka's messages with the bundled overlays and ``overlay`` applied.
+
+    All nodes of a process share them, for as long as the files stay the same.
+    """
+    from kafkaproto.schema.definitions import overlay_entries
+
+    return _load_texts(overlay, bundled_overlays, tuple(entry.load().text for entry in overlay_entries(overlay)))
+
+
 # The size is limited, since each test of a suite may have an overlay of its own.
 @lru_cache(maxsize=16)
-def load_overlay(overlay: Path, *bundled_overlays: str) -> SchemaSet:
-    """Return Kafka's messages with the bundled overlays and ``overlay`` applied. All nodes of a process share them."""
+def _load_texts(overlay: Path, bundled_overlays: tuple[str, ...], texts: tuple[str, ...]) -> SchemaSet:
+    """Load an overlay. ``texts`` has the content of its files, and only serves as a key of the cache."""
     from kafkaproto.sets import SchemaSet
 
     return SchemaSet.bundled(*bundled_overlays).overlaid(overlay)

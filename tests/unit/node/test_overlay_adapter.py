@@ -157,6 +157,15 @@ def test_replaced_messages_keep_their_unknown_tags(tmp_path: Path) -> None:
     assert response.unknown_tagged_fields == (MOCK_TAG,)
 
 
+def test_later_mock_checks_the_changed_files_of_an_overlay(tmp_path: Path) -> None:
+    overlay = write_overlay(tmp_path, copy_definition(REQUEST))
+    assert ask_api_versions(overlay).error_code == ErrorCode.NONE
+    (file,) = overlay.iterdir()
+    file.write_text(json.dumps(copy_definition(REQUEST, validVersions="0-1")))
+    with pytest.raises(ValueError, match=RESPONSE):
+        ask_api_versions(overlay)
+
+
 def test_overlay_may_rename_a_struct(tmp_path: Path) -> None:
     text = json.dumps(copy_definition("ApiVersionsResponse"))
     renamed = text.replace('"[]ApiVersion"', '"[]ForkApiVersion"')
