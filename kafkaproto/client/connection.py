@@ -108,6 +108,11 @@ class Connection:
         assert self._versions is not None, "handshake first"
         return self._versions
 
+    @property
+    def is_throttled(self) -> bool:
+        """Whether the connection is open, and its next request must wait for a throttle time."""
+        return not self.closed and trio.current_time() < self._throttled_until
+
     async def handshake(self, deadline: float = float("inf")) -> NodeApiVersions:
         """Negotiate API versions, and authenticate if needed.
 
@@ -225,7 +230,7 @@ class Connection:
         """Hold the lock, once the connection is not throttled."""
         while True:
             async with self._lock:
-                if self.closed or trio.current_time() >= self._throttled_until:
+                if not self.is_throttled:
                     try:
                         yield
                     finally:
@@ -235,7 +240,7 @@ class Connection:
             # The lock is free meanwhile, since another task may have an earlier deadline.
             await trio.sleep_until(min(self._throttled_until, deadline))
             if trio.current_time() >= deadline:
-                reason = f"this client exceeds a quota and must send nothing for {self._throttle_time_ms / 1000:g} s"
+                reason = f"this client exceeds a quota, and its throttle time of {self._throttle_time_ms / 1000:g} s is not over"
                 raise ThrottledError(self.address, reason)
             await self.close_if_stale()
 

@@ -209,11 +209,13 @@ class Discovery:
         raise self._choose_failure(failures)
 
     def _list_seeds(self) -> list[Address]:
+        """Return the seeds in the order in which to try them. A node that throttles the client comes late."""
         book = self.book
+        seeds = sorted(book.seeds, key=self.pool.is_throttled)
         if self.identity.cluster_id is None:
             # Without a cluster id, an advertised address may be impossible to verify, so bootstrap addresses go first.
-            return sorted(book.seeds, key=lambda address: address not in book.bootstrap)
-        return list(book.seeds)
+            seeds.sort(key=lambda address: address not in book.bootstrap)
+        return seeds
 
     async def _find_registered_seed(self, deadline: float) -> Connection | None:
         """Connect to a registered controller, as a last resort when all seeds fail and the voters are not known.

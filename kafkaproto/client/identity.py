@@ -123,7 +123,11 @@ class ClusterIdentity:
             return
 
         origin_address = self.origin or next(iter(self._bootstrap))
-        origin_connection = await self._pool.connect(origin_address, deadline)
+        # The client may be turning to another node just because the first one throttles it.
+        async with self._pool.connect_at_once(origin_address, deadline) as origin_connection:
+            await self._learn_from(origin_connection, new_connection, deadline)
+
+    async def _learn_from(self, origin_connection: Connection, new_connection: Connection, deadline: float) -> None:
         origin_id = await _read_cluster_id(origin_connection, deadline)
         self._set_origin(origin_connection, origin_id)
         if self.cluster_id is not None:

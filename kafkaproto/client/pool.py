@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import ssl
 from collections import defaultdict
-from collections.abc import Callable, Collection
-from contextlib import suppress
+from collections.abc import AsyncIterator, Callable, Collection
+from contextlib import aclosing, asynccontextmanager, suppress
 from typing import TypeVar
 
 import trio
@@ -95,19 +95,34 @@ class ConnectionPool:
 
     async def connect(self, address: Address, deadline: float) -> Connection:
         """Return the open connection to an address, or a new one after its handshake."""
-
-        def make_connection(stream: trio.abc.Stream) -> Connection:
-            return Connection(stream, address, self.config, self._schema_set)
-
         # Tasks that want the same node wait for one connection; different nodes don't wait for each other.
         async with self._connect_locks[address]:
             connection = self._connections.get(address)
             if connection is not None:
                 await connection.close_if_stale()
             if connection is None or connection.closed:
-                connection = await self.open(address, make_connection, deadline)
+                connection = await self._open_plain(address, deadline)
                 self._connections[address] = connection
             return connection
+
+    def is_throttled(self, address: Address) -> bool:
+        """Return whether a request to this address would first wait for a throttle time."""
+        connection = self._connections.get(address)
+        return connection is not None and connection.is_throttled
+
+    @asynccontextmanager
+    async def connect_at_once(self, address: Address, deadline: float) -> AsyncIterator[Connection]:
+        """Yield the connection of `connect`, or one for the block alone if that is throttled."""
+        if not self.is_throttled(address):
+            yield await self.connect(address, deadline)
+            return
+        async with aclosing(await self._open_plain(address, deadline)) as connection:
+            yield connection
+
+    async def _open_plain(self, address: Address, deadline: float) -> Connection:
+        return await self.open(
+            address, lambda stream: Connection(stream, address, self.config, self._schema_set), deadline
+        )
 
     async def open(self, address: Address, make: Callable[[trio.abc.Stream], C], deadline: float = float("inf")) -> C:
         """Open a connection that the caller owns. ``make`` builds the connection object from the stream."""

@@ -3,8 +3,8 @@
 import pytest
 import trio
 
-from kafkaproto.client import DeadlineError, ErrorCode, ThrottledError
-from kafkaproto.messages import CreateTopicsResponse, ListGroupsRequest, ListGroupsResponse
+from kafkaproto.client import Address, DeadlineError, ErrorCode, ThrottledError
+from kafkaproto.messages import CreateTopicsResponse, ListGroupsRequest, ListGroupsResponse, MetadataResponse
 from kafkaproto.messages.create_topics_response import CreatableTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, LEADER
@@ -74,11 +74,24 @@ async def test_successful_call_returns_at_once_and_the_next_one_waits(cluster, a
     assert times == [0, 5]
 
 
+async def test_call_goes_to_another_broker_instead_of_waiting(cluster, autojump_clock):
+    other_id, other_address = 5, Address("other-broker.invalid", 9092)
+    cluster.brokers[other_id] = other_address
+    cluster.add_node(other_id, other_address)
+    cluster.script(BROKER_ADDRESS, ApiKey.CREATE_TOPICS, build_creation(90, orders=0))
+    cluster.script(other_address, ApiKey.METADATA, MetadataResponse())
+    admin = cluster.make_client(BROKER_ADDRESS, other_address)
+    await admin.create_topics("orders")
+    assert await admin.list_topics() == []
+    assert trio.current_time() == 0
+    assert await cluster.count_open_connections() == 2
+
+
 async def test_call_that_is_throttled_throughout_names_the_quota(cluster, autojump_clock):
     times = script_and_time(cluster, BROKER_ADDRESS, ApiKey.CREATE_TOPICS, build_creation(90, orders=0))
     admin = cluster.make_client(BROKER_ADDRESS, retries=RETRIES)
     await admin.create_topics("orders")
-    with pytest.raises(DeadlineError, match="exceeds a quota and must send nothing for 90 s") as caught:
+    with pytest.raises(DeadlineError, match="exceeds a quota, and its throttle time of 90 s") as caught:
         await admin.create_topics("audit")
     assert not caught.value.outcome_unknown
     assert times == [0]
