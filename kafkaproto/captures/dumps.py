@@ -16,6 +16,7 @@ from itertools import islice
 
 from kafkaproto.captures.dump_errors import DUMP_ADVICE, DumpError, quote_entry
 from kafkaproto.captures.escapes import parse_escaped_string
+from kafkaproto.captures.labelled_bytes import read_labelled_bytes
 from kafkaproto.captures.number_lists import PREFIXED_BYTE, find_list_start, read_bracketed_lists, read_entries
 from kafkaproto.captures.row_dumps import read_row_dump
 
@@ -44,6 +45,8 @@ _COMMENT = re.compile(
 _ESCAPED_STRING_START = re.compile(r"b?[\"']|\\")
 _BYTES_LITERAL_START = re.compile("b[\"']")
 _QUOTE_OR_ESCAPE = re.compile(r"[\"'\\]")
+_QUOTED_BYTE = re.compile(rf"([\"'])({PREFIXED_BYTE.pattern})\1")
+"""A byte as Python prints the result of ``hex``."""
 _BASE64_LINES = re.compile(r"[\w+/=\r\n-]+")
 
 
@@ -66,8 +69,11 @@ def read_dump(text: str) -> list[bytes]:
     without_comments = _strip_comments(text)
     if _is_escaped_string(without_comments):
         return [parse_escaped_string(text)]
-    data = read_bracketed_lists(without_comments)
-    return [_read_without_brackets(without_comments) if data is None else data]
+    text = _QUOTED_BYTE.sub(r"\2", without_comments)
+    data = read_bracketed_lists(text)
+    if data is None:
+        data = read_labelled_bytes(text)
+    return [_read_without_brackets(text) if data is None else data]
 
 
 def _strip_comments(text: str) -> str:
@@ -83,7 +89,8 @@ def _is_escaped_string(text: str) -> bool:
         return False
     string_start = _QUOTE_OR_ESCAPE.search(text)
     assert string_start is not None
-    return find_list_start(text[: string_start.start()]) is None
+    list_start = find_list_start(text)
+    return list_start is None or list_start > string_start.start()
 
 
 def _read_buffer(hexadecimal: str, erlang: str, decimal: str) -> bytes:

@@ -10,7 +10,7 @@ import re
 import string
 
 from kafkaproto.captures.dump_errors import DUMP_ADVICE, DumpError, quote_entry
-from kafkaproto.captures.number_lists import reject_operands
+from kafkaproto.captures.number_lists import is_argument, reject_operands
 
 _STRING_LITERAL = re.compile(r"""b?(["'])(?P<content>(?>\\.|(?!\1).)*+)\1""", re.DOTALL)
 """Text in single or double quotes, within which a quote may be escaped."""
@@ -21,6 +21,8 @@ _BETWEEN_LITERALS = re.compile(rf"(?>[\s+,]++|\\[\r\n]|{_COMMENT})*+", re.DOTALL
 _MORE_DATA = re.compile(r"""b?["'\\]\S*+""")
 _RAW_LINE_BREAK = re.compile(rb"(?<![\\\r])\n|(?<!\\)\r")
 _ESCAPE_BEFORE_SPACE = re.compile(r"\\(?:x[0-9a-fA-F]{2}|\w)\s")
+_PREFIXED_HEX = re.compile(r"(?:[^\\]*\s)?\\x(?>[0-9a-fA-F]{2}){2,}+(?:\s[^\\]*+)?")
+"""Hex with one escape as its prefix, as PostgreSQL prints it."""
 
 _ESCAPE = re.compile(
     rb"""\\(?:
@@ -64,6 +66,9 @@ def parse_escaped_string(text: str) -> bytes:
     if not literals:
         _reject_spaced_escapes(text)
     contents = [literal["content"] for literal in literals] or [text]
+    is_bytes_literal = any(literal[0].startswith("b") for literal in literals)
+    if len(contents) == 1 and not is_bytes_literal and _PREFIXED_HEX.fullmatch(contents[0]):
+        raise DumpError(r"\x stands before several bytes in hex, as psql prints them; paste only the digits after it")
     # Each literal is decoded separately, since its closing quote also ends an escape.
     parts = [content.encode("utf-8", "surrogateescape") for content in contents]
     may_be_rust = any(literal[0].startswith('b"') for literal in literals)
@@ -110,7 +115,12 @@ def _find_literals(text: str) -> list[re.Match[str]]:
     more_data = _MORE_DATA.search(text, position)
     if not literals:
         raise DumpError("a quote is not closed; put the whole string in quotes")
-    reject_operands(before=before[0], after=text, after_start=literals[-1].end())
+    end = literals[-1].end()
+    # The arguments beside the string are a file descriptor and a size.
+    if not is_argument(text, before.end()):
+        reject_operands(before=before[0], after=text, after_start=end)
+    elif not text.startswith(",", end):
+        reject_operands(before="", after=text, after_start=end)
     if more_data is not None:
         entry = text[position:].split(maxsplit=1)[0]
         raise DumpError(f"cannot read {quote_entry(entry)} between the quoted strings; paste only the bytes")

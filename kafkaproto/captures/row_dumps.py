@@ -81,6 +81,7 @@ _OD_COLUMNS = [
 """The width and the content of a column in each format of ``od`` and ``hexdump``, except for single bytes in hex."""
 _OD_FIRST_ROW = re.compile(r"(?P<offset>0{6,7}) (?P<word>[0-9a-f]{4}(?: |$))?")
 _OTHER_COLUMNS = f"the columns of this dump show swapped words, or another base than hex; {DUMP_ADVICE}"
+_SINGLE_GROUP = re.compile(r" (?>[0-9a-f]{2})++")
 _LINE = re.compile(r"[^\n]++")
 _MAX_LAYOUT_CHARACTERS = 4096
 """The length of text that suffices to show its layout."""
@@ -118,7 +119,25 @@ def read_row_dump(text: str) -> list[bytes] | None:
         row for row in map(_parse_row, _ROW.finditer(text)) if _has_bytes_or_ends(row) or _has_same_form(row, first_row)
     ]
     _reject_other_layouts(first_row, rows)
-    return _read_rows(rows, base or 16, is_swapped=_has_swapped_words(first_row))
+    blocks = _read_rows(rows, base or 16, is_swapped=_has_swapped_words(first_row))
+    if all(map(_may_be_plain_hex, rows)):
+        raise DumpError(
+            f"{quote_entry(first_row.offset)} may be an offset or bytes; remove an offset, or pass --hex for plain hex"
+        )
+    return blocks
+
+
+def _may_be_plain_hex(row: _Row) -> bool:
+    """Return whether a row may be fields in hex, of which the first is zero, since nothing shows that it is a dump."""
+    if not row.offset or int(row.offset, 16) or len(row.offset) % 2 or ":" in row.separator:
+        return False
+    data, group_bytes, rest, _ = _split_row(row.content)
+    if rest and _is_text_column(rest, data):
+        return False
+    # Wireshark can copy a dump without its text column.
+    is_of_wireshark = row.offset + row.separator == "0000   "
+    has_halves = len(data) > _HALF_ROW_BYTES and row.content.startswith("  ", len("00 ") * _HALF_ROW_BYTES - 1)
+    return not (group_bytes == 1 and (is_of_wireshark or has_halves))
 
 
 def _reject_od_columns(text: str, *, is_whole: bool) -> None:
@@ -126,7 +145,8 @@ def _reject_od_columns(text: str, *, is_whole: bool) -> None:
     lines = [line for line in _LINE.findall(text) if line != "*"]
     if not is_whole:
         del lines[-1:]
-    if not lines:
+    # A single group after a space is plain hex, unless it has the line break with which od ends.
+    if not lines or _SINGLE_GROUP.fullmatch(text):
         return
 
     # A line with an offset is followed by one with the length.
@@ -227,13 +247,16 @@ def _format_text(data: bytes | bytearray) -> str:
     return data.translate(_TEXT_COLUMN).decode("ascii").strip()
 
 
+def _is_text_column(text: str, data: bytes) -> bool:
+    # The tools differ in the punctuation and the spaces of their text columns.
+    return bool(data) and _NON_ALPHANUMERIC.sub("", text) == _NON_ALPHANUMERIC.sub("", _format_text(data))
+
+
 def _read_row_bytes(row: _Row) -> bytes:
     """Return the bytes of a row. Raises ``DumpError`` if what follows them may be more bytes."""
     data, _, rest, is_rest_apart = _split_row(row.content)
     is_remark = is_rest_apart and not _HEX_GROUP.match(rest)
-    # The tools differ in the punctuation and the spaces of their text columns.
-    is_text = bool(data) and _NON_ALPHANUMERIC.sub("", rest) == _NON_ALPHANUMERIC.sub("", _format_text(data))
-    if rest and not is_remark and not is_text:
+    if rest and not is_remark and not _is_text_column(rest, data):
         entry = quote_entry(rest.split()[0])
         raise DumpError(f"cannot read {entry} in the row at offset {row.offset}; {DUMP_ADVICE}")
     return data

@@ -36,6 +36,19 @@ def test_command_decodes_a_list_of_decimal_and_hex_numbers(capsys):
         "uint8_t body[5] = {0, 0, 39, 134, 0}; // 5 bytes",
         "[2026-01-01 12:00:00,123] sent, [0x00, 0x00, 0x27, 0x86, 0x00], size=5",
         "char peer0_0[] = { /* Packet 4 */\n0x00, 0x00, 0x27, 0x86 };\nchar peer0_1[] = {\n0x00 };",
+        "byteArrayOf(0x00, 0x00, 0x27, 0x86.toByte(), 0x00)",
+        "['0x0', '0x0', '0x27', '0x86', '0x0']",
+        'Out[3]: ["0x00", "0x00", "0x27", "0x86", "0x00"]',
+        # Labels.
+        "0x7fffffffe45b:\t0x00\t0x00\t0x27\t0x86\t0x00",
+        "(gdb) x/5xb buf\r\n0x401e <a::buf>:\t0x00\t0x00\r\n0x4020 <a::buf+2>:\t0x27\t0x86\t0x00\r\n(gdb) ",
+        "0000: 0x00 0x00 0x27 0x86 0x00",
+        "0x00: 0x00 0x00\n0x02: 0x27 0x86 0x00",
+        "12:00:00 DEBUG: bytes: 0x00 0x00 0x27\n0x86 0x00",
+        "0x00:0x00:0x27:0x86:0x00",
+        # Single rows of dumps.
+        "0000   00 00 27 86 00",
+        "00000000  00 00 27 86 00    |..'..|",
         # Groups with an even number of digits are hex.
         "00 00 27 86 00",
         "00, 00, 27, 86, 00",
@@ -43,6 +56,10 @@ def test_command_decodes_a_list_of_decimal_and_hex_numbers(capsys):
         "0x0000 0x27 0x86 0x00",
         "    0000 2786\n    00",
         # Strings.
+        r'write(3, "\x00\x00\x27\x86\x00", 5) = 5',
+        r"""[pid 7] sendto(3, "\0\0'\206\0", 5, MSG_NOSIGNAL, NULL, 0) = 5""",
+        r'writev(3, [{iov_base="\x00\x00\x27\x86\x00", iov_len=5}], 1) = 5',
+        r"sent b'\x00\x00\x27\x86\x00', 5 bytes",
         '[2026-01-01] DEBUG sent b"\\x00\\x00\'\\x86\\x00", size=5',
         "# the id's bytes\n(b'\\x00\\x00' # it's 0\n + b'\\x27\\x86\\x00')",
         "\\x00\\x00'\\x86\\x00",
@@ -55,6 +72,15 @@ def test_every_entry_is_read(text):
 def test_hex_may_be_wrapped_within_a_byte():
     digits = BODY.hex() * 4
     assert read_dump(f"{digits[:17]}\n{digits[17:34]}\n{digits[34:]}") == [BODY * 4]
+
+
+@pytest.mark.parametrize("text", [" 00002706", " 0000001800000007"])
+def test_single_group_of_hex_may_follow_a_space(text):
+    assert read_dump(text) == [bytes.fromhex(text)]
+
+
+def test_bytes_literal_may_have_digits_after_its_only_escape():
+    assert read_dump(r"b'\x0312'") == [b"\x0312"]
 
 
 def test_unquoted_string_keeps_its_quotes_and_spaces():
@@ -89,6 +115,8 @@ def test_unquoted_string_keeps_its_quotes_and_spaces():
         ("0:0:27:6:0", "0"),
         ("00 0g 2z 06", "g"),
         # Strings.
+        (r'write(3, "\0\0"..., 500) = 500', "..."),
+        (r"byteArrayOf(0, '\n', 6)", r"'\n'"),
         ("b'\\x00' * 4", "* 4"),
         ("b'\\x00' + bytes([1]) + b'\\x02'", "+ bytes([1"),
         ("client 'me' sent b'\\x00'", "sent"),
@@ -110,6 +138,22 @@ def test_entry_that_is_not_understood_is_quoted(text, entry):
         ("\t0x0030:  dd24 35d4\n\t0x0034:  0000", "paste the dump from offset 0"),
         ("0000020 00 27\n0000022", "paste the dump from offset 0"),
         ("0000000 0000 0000 0000 0000 0000 0000 0000 0627\n0000010 0000", "lacks its last line"),
+        ("0x4010:\t0x06270000\t0x00000000", "invalid byte '0x06270000'"),
+        ("0x4010: 0x00 0x00\n0x4018: 0x27", "does not continue the bytes"),
+        ("got: 0x00 0x27\nwant: 0x00 0x28", "does not continue the bytes"),
+        ("0x00 0x00\nrest: 0x27", "before the label"),
+        ("00000000  001b", "--hex"),
+        ("00000000\t00000001 00", "--hex"),
+        ("00000000  00 1b  # two fields", "--hex"),
+        ("expected: []byte{0x0, 0x27, 0x6}\nactual  : []byte{0x0, 0x27}", "a second list"),
+        ("got [0x00 0x27], want [0x00 0x28]", "a second list"),
+        ("char got[] = {0x00, 0x27};\nchar want[] = {0x00, 0x28};", "a second list"),
+        (r"\x0000270600", "psql"),
+        (r"'\x0000270600'::bytea", "psql"),
+        (" data\n------\n \\x0000270600\n(1 row)", "psql"),
+        ("2026/01/05 12:00:00 sent [0 0 39 6 0]", "paste only the list"),
+        ("$1 = {0, 0, 39, 6, 0}", "paste only the list"),
+        ("[00, 00, 27, 06, 00]", "remove the brackets"),
         ("00000000  00 27\n*", "lacks its last line"),
         ("b'\\x00\\x00", "not closed"),
         ("b'\\x00\n\\x00'", "line break"),
@@ -145,6 +189,10 @@ def test_list_of_decimals_takes_memory_like_its_text(separator):
     [
         ("[", "1, ", "]"),
         ("", "{0x1, 0x2} ", ""),
+        ("", "a: ", ""),
+        ("bytes: ", "0x00 ", ""),
+        ("", "f(1,", '"\\0", 1'),
+        ("", "a ", "\\x0000z"),
         ("", "[", ""),
         ("", "= ", ""),
         ("", "1", " [1, 2]"),
