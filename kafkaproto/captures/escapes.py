@@ -68,7 +68,10 @@ def parse_escaped_string(text: str) -> bytes:
     contents = [literal["content"] for literal in literals] or [text]
     is_bytes_literal = any(literal[0].startswith("b") for literal in literals)
     if len(contents) == 1 and not is_bytes_literal and _PREFIXED_HEX.fullmatch(contents[0]):
-        raise DumpError(r"\x stands before several bytes in hex, as psql prints them; paste only the digits after it")
+        raise DumpError(
+            r"\x stands before several bytes in hex, as psql prints them; paste only the digits after it, "
+            "or write b'...' if it is one escape before text"
+        )
     # Each literal is decoded separately, since its closing quote also ends an escape.
     parts = [content.encode("utf-8", "surrogateescape") for content in contents]
     may_be_rust = any(literal[0].startswith('b"') for literal in literals)

@@ -111,5 +111,5 @@ def test_alter_enforces_the_new_minimum_after_the_upgrade(mock):
 def test_file_named_builtin_takes_precedence_over_the_bundled_constraints(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     assert load_constraints("builtin").constraints
-    (tmp_path / "builtin").write_text("")
+    (tmp_path / "builtin").write_text("constraint = []")
     assert load_constraints("builtin").constraints == ()
