@@ -240,7 +240,8 @@ class Connection:
             # The lock is free meanwhile, since another task may have an earlier deadline.
             await trio.sleep_until(min(self._throttled_until, deadline))
             if trio.current_time() >= deadline:
-                reason = f"this client exceeds a quota, and its throttle time of {self._throttle_time_ms / 1000:g} s is not over"
+                seconds = self._throttle_time_ms / 1000
+                reason = f"this client exceeds a quota, and its throttle time of {seconds:g} s is not over"
                 raise ThrottledError(self.address, reason)
             await self.close_if_stale()
 
