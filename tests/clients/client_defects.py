@@ -57,9 +57,10 @@ DEFECTS = (
             "*@Produce#*": "lost",
             "drop=*@InitProducerId#*": "lost",
             # A second defect: a Fetch omits each partition whose offset is unchanged, even if the broker has created
-            # no fetch session. The brokers of every-fault create none.
+            # no fetch session. The option turns the sessions off.
             "error=NOT_LEADER_OR_FOLLOWER@Fetch#*": "hung",
         },
+        options=["--real-broker-property", "max.incremental.fetch.session.cache.slots=0"],
     ),
     # Concurrent sends get the same sequence number, so the broker acknowledges the later ones as retries.
     Defect(

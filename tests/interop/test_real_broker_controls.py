@@ -218,16 +218,10 @@ class TestBehindTheProxy:
     def test_a_restart_turns_on_fetch_sessions(self, mock):
         mock.move_leader("orders", to=2)
         assert fetch(mock, 2).session_id == 0
-        fault = mock.fault("Fetch error=OFFSET_OUT_OF_RANGE optional")
         mock.kill(2)
-        with pytest.raises(ValueError, match=f"until fault {fault.id} is removed"):
-            mock.start(2, properties={SLOTS: 1000})
-        fault.remove()
         mock.start(2, properties={SLOTS: 1000})
         mock.wait_until_in_sync(TIMEOUT_S)
         mock.move_leader("orders", to=2)
-        with pytest.raises(ValueError, match="with fetch sessions"):
-            mock.fault("Fetch error=OFFSET_OUT_OF_RANGE")
 
         session_id = fetch(mock, 2).session_id
         assert session_id != 0

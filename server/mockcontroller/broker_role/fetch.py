@@ -23,6 +23,7 @@ from mockcontroller.broker_role.leader_hints import has_leader_hint
 from mockcontroller.broker_role.metadata_cache import MetadataCache
 from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess
 from mockcontroller.decisions.results import DeferredResult, ReadResult
+from mockcontroller.exchange.fetch_sessions import is_incremental
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.state.node import NodeState
@@ -31,8 +32,6 @@ _FOLLOWER_READ_VERSION = 11
 _TOPIC_ID_VERSION = 13
 _REPLICA_STATE_VERSION = 15
 
-_FULL_FETCH_EPOCHS = (0, -1)
-"""The session epochs of a full request: 0 asks for a new session, and -1 for no session."""
 _RECHECK_S = 0.25
 """How often a long poll looks for metadata changes, such as a new leader or a deleted topic."""
 
@@ -44,7 +43,7 @@ def fetch_empty_partitions(node: NodeState, context: RequestContext, max_wait_s:
     """
     request = context.request.body
     assert isinstance(request, FetchRequest)
-    if request.session_epoch not in _FULL_FETCH_EPOCHS:
+    if is_incremental(request):
         return ReadResult(FetchResponse(error_code=int(ErrorCode.FETCH_SESSION_ID_NOT_FOUND)))
 
     async def poll() -> FetchResponse:

@@ -145,7 +145,7 @@ class Fault:
     def matches(self, request: ReceivedRequest) -> bool:
         """Whether the parameters that select requests accept this one."""
         parameters = self.parameters
-        if not self._matches_header(request):
+        if not self.matches_header(request):
             return False
         if "where" in parameters and not self._satisfies(request, parameters["where"]):
             return False
@@ -158,7 +158,7 @@ class Fault:
             return request.listener == "broker" and not self._released.is_set()
         return True
 
-    def _matches_header(self, request: ReceivedRequest) -> bool:
+    def matches_header(self, request: ReceivedRequest) -> bool:
         """Whether the API, version, client and node match. A parameter that was not given matches any request."""
         parameters = self.parameters
         return (

@@ -18,6 +18,7 @@ from mockcontroller.faults.actions import FaultActions, Quorum, Responder
 from mockcontroller.faults.envelopes import apply_inside_envelope
 from mockcontroller.faults.error_responses import can_deliver_error
 from mockcontroller.faults.failures import attribute_failure
+from mockcontroller.faults.fetch_sessions import deny_session, must_be_sessionless
 from mockcontroller.faults.registry import Layer
 from mockcontroller.faults.routes import Route, is_broker_client_id
 from mockcontroller.faults.stale_reads import DelayedReplica, HidingResponder
@@ -57,6 +58,11 @@ class FaultInjector:
     def answer(self, context: RequestContext) -> Reply | Awaitable[Reply]:
         """Pass the request to the controller, unless it triggers a fault."""
         request = ReceivedRequest.of(context.request, context.client, self._controller.node_id)
+        if context.client.proxied and must_be_sessionless(request, self._faults.values()):
+            sessionless = deny_session(context)
+            if isinstance(sessionless, Reply):
+                return sessionless
+            context = sessionless
         context = self._apply_lag(request, context)
         responder = self._hide_write(request)
 

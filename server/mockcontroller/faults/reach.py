@@ -14,10 +14,8 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.constants import ANONYMOUS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.exchange.requests import PRE_AUTHENTICATION_APIS
-from mockcontroller.faults.error_placement import is_item_error
 from mockcontroller.faults.routes import is_broker_client_id
 from mockcontroller.options.api_names import api_keys
 from mockcontroller.options.api_versions import list_api_versions
@@ -41,8 +39,6 @@ class FaultReach:
     broker_ids: Sequence[int] = ()
     broker_release: ReleaseFacts | None = None
     is_proxied: bool = False
-    fetch_session_ids: Sequence[int] = ()
-    """The real brokers that create fetch sessions."""
 
     @property
     def proxied_ids(self) -> Sequence[int]:
@@ -63,34 +59,6 @@ class FaultReach:
             raise OptionError(f"fault: node={node_id}: that is a real broker, which needs --proxy-brokers")
         if self.is_proxied:
             self._check_proxied_actions(parameters, node_id)
-        if self._selects_fetch_sessions(parameters):
-            self._check_fetch_error(parameters)
-
-    def _selects_fetch_sessions(self, parameters: Mapping[str, Any]) -> bool:
-        """Return whether the fault can match a Fetch at the proxy of a broker that creates fetch sessions."""
-        selects_fetch = parameters.get("api", "Fetch") == "Fetch"
-        selects_broker = any(parameters.get("node") in (None, broker_id) for broker_id in self.fetch_session_ids)
-        return self.is_proxied and selects_fetch and selects_broker
-
-    @staticmethod
-    def _check_fetch_error(parameters: Mapping[str, Any]) -> None:
-        """Raise `OptionError` for a fault that fails partitions of a Fetch, which needs a request that names them.
-
-        All other faults work with sessions. After an error of the whole request or a lost response, the client starts
-        a new session, as it must with any broker. An edit changes the broker's own response.
-        """
-        error = parameters.get("error")
-        if "item" in parameters:
-            action = "item"
-        elif error is not None and is_item_error(ApiKey.FETCH, ErrorCode[error]):
-            action = f"error={error}"
-        else:
-            return
-        remedy = "move the leader for a real error" if "api" in parameters else "name another API"
-        raise OptionError(
-            f"fault: {action} cannot be used on Fetch with fetch sessions, since an incremental Fetch omits its "
-            f"partitions; {remedy}, or set max.incremental.fetch.session.cache.slots to 0"
-        )
 
     def _check_proxied_actions(self, parameters: Mapping[str, Any], node_id: int | None) -> None:
         """Raise `OptionError` for a ``lag`` or ``commit`` action that cannot work at a real broker's proxy."""
@@ -128,10 +96,6 @@ class FaultReach:
             yield f"every client is {ANONYMOUS}, so principal needs --sasl-user or client certificates"
         if "node" not in parameters and is_broker_client_id(parameters.get("client_id"), self.proxied_ids):
             yield f"that is a broker's client id, and its requests to the controller need node={self.nodes[0].node_id}"
-        where = parameters.get("where")
-        names_topics = isinstance(where, Mapping) and "topics" in where
-        if names_topics and "api" in parameters and self._selects_fetch_sessions(parameters):
-            yield "with fetch sessions, a Fetch names only the topics whose fetch positions have changed"
         if "api" in parameters:
             yield from self._list_api_warnings(parameters["api"], parameters.get("version"), parameters.get("node"))
         elif self.broker_ids and not self.is_proxied and "node" not in parameters:

@@ -91,7 +91,6 @@ class Plan(NamedTuple):
             brokers.node_ids,
             broker_release=release_facts(max(releases, key=release_number)),
             is_proxied=bool(brokers.proxies),
-            fetch_session_ids=brokers.fetch_session_ids,
         )
 
     def check_fault(self, parameters: Mapping[str, Any]) -> None:

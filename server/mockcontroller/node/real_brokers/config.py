@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.options.node import NodeConfig
 
-_FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
+FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
 _REGISTRATION_TIMEOUT_MS = 60_000
 """Kafka's default."""
 _INT32_MAX = 2**31 - 1
@@ -75,12 +75,6 @@ class RealBrokerConfig(NamedTuple):
     """The listeners of ``--proxy-brokers``, which clients use instead of the brokers' own."""
     settings_by_id: Mapping[int, BrokerSettings] = MappingProxyType({})
     """The settings with which each broker last started."""
-
-    @property
-    def fetch_session_ids(self) -> tuple[int, ...]:
-        """The ids of the brokers that create fetch sessions, as Kafka does by default."""
-        slots_by_id = {node_id: self.merge_properties(node_id).get(_FETCH_SESSION_SLOTS) for node_id in self.node_ids}
-        return tuple(node_id for node_id, slots in slots_by_id.items() if slots != "0")
 
     def replace_settings(self, node_id: int, settings: BrokerSettings) -> RealBrokerConfig:
         """Return the configuration with these settings for that broker."""
@@ -127,8 +121,8 @@ def add_real_brokers(plan: Plan, number: int, entries: str | Iterable[str], *, p
     properties = configure_internal_security(plan)
     if proxied:
         plan = _free_addresses_for_proxies(plan)
-        # An incremental Fetch omits partitions, so a fault could not fail them. The user may turn sessions on.
-        properties[_FETCH_SESSION_SLOTS] = "0"
+        # An incremental Fetch omits partitions, which a test may look for in the history. The user can override this.
+        properties[FETCH_SESSION_SLOTS] = "0"
     for listener in client_listeners:
         properties |= configure_client_security(plan, listener)
     scram_passwords = collect_scram_passwords(plan, client_listeners)

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, NamedTuple
 from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import release_facts, release_of
-from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.real_brokers.config import BrokerSettings, RealBrokerConfig
 from mockcontroller.node.real_brokers.ignored_settings import warn_of_ignored_properties
 from mockcontroller.node.real_brokers.properties import parse_property_changes
@@ -68,21 +67,6 @@ def change_settings(
     settings = BrokerSettings(changes.version or old.version, properties)
 
     if changes.properties:
-        _check_active_faults(cluster, node_id, config.replace_settings(node_id, settings))
         new_values = {name: value for name, value in properties.items() if name in changes.properties}
         warn_of_ignored_properties(cluster.plan.nodes[0], new_values, prefix="the property ")
     return settings
-
-
-def _check_active_faults(cluster: BrokerHost, node_id: int, config: RealBrokerConfig) -> None:
-    """Raise `ClusterStateError` if a fault that can still trigger would not work, as with fetch sessions."""
-    reach = cluster.plan._replace(real_brokers=config).describe_fault_reach()
-    for fault in cluster.faults.values():
-        if fault.is_exhausted:
-            continue
-        try:
-            reach.check(fault.parameters)
-        except OptionError as error:
-            raise ClusterStateError(
-                f"broker {node_id} cannot start with these properties until fault {fault.id} is removed: {error}"
-            ) from None

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.node.plan import add_property_options
+from mockcontroller.node.real_brokers.config import FETCH_SESSION_SLOTS
 from mockcontroller.options.table import check
 
 if TYPE_CHECKING:
@@ -25,6 +26,8 @@ _BROKER_PROPERTIES = (
     "replica.fetch.wait.max.ms=100",
     # A follower that learns of a topic before its leader retries after this time.
     "replica.fetch.backoff.ms=50",
+    # This is Kafka's default. Some defects of clients show only in a fetch session.
+    f"{FETCH_SESSION_SLOTS}=1000",
 )
 _HEARTBEAT_INTERVAL_MS = 500
 """The heartbeat interval that the brokers set for consumer groups and share groups.

@@ -7,7 +7,7 @@ message bodies have the type ``Any``, since the API versions that Kafka 4 remove
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
 from functools import partial
@@ -18,7 +18,6 @@ import trio
 
 from kafkaproto.records import BatchError, Record, RecordBatch, iter_batches
 from mockcontroller.exchange.requests import FaultyResponse
-from mockcontroller.failure_points.cases.broker_apis import READ_APIS
 from mockcontroller.failure_points.cases.points import Point
 from mockcontroller.failure_points.delivery.model.ledger import (
     LATEST_TIMESTAMP,
@@ -30,6 +29,7 @@ from mockcontroller.failure_points.delivery.model.ledger import (
 )
 from mockcontroller.failure_points.delivery.observe.activity import Activity
 from mockcontroller.failure_points.delivery.observe.commits import CommitExtent, CommitLog
+from mockcontroller.failure_points.delivery.observe.fetch_sessions import FetchSessions
 from mockcontroller.failure_points.delivery.observe.positions import Positions
 
 if TYPE_CHECKING:
@@ -102,6 +102,7 @@ class Traffic:
         self.second: SecondConnections | None = None
         """The connections of the second instance's newest process, or ``None`` if no second instance has started."""
         self._get_topics = get_topics
+        self._fetch_sessions = FetchSessions(self.find_name)
         self._attempt = -1
         self._running_attempt: int | None = None
         self._request_counts: Counter[str] = Counter()
@@ -147,10 +148,10 @@ class Traffic:
         second = self._find_second_sender(context)
         attempt = self._attempt if second is None else None
         earlier_batch_count = len(self.sent)
-        record_response = self._record_request(context.api_name, context.request.body, attempt)
+        record_response = self._record_request(context, attempt, second)
         batches = self.sent[earlier_batch_count:]
         build_commit = partial(Commit, point, attempt=attempt, time=read_wall_clock())
-        self._record_positions(context.api_name, context.request.body, context.client.peer)
+        self._record_positions(context.api_name, context.request.body)
         activity = self.activity
         activity.begin_request(context.api_name)
 
@@ -178,13 +179,16 @@ class Traffic:
         if second is None or not second.is_running or not second.owns(context.client.peer):
             return None
         second.apis.add(context.api_name)
-        if context.api_name in READ_APIS:
+        if context.api_name == "ShareFetch":
             request: Any = context.request.body
             second.polled_topics.update(map(self.find_name, request.topics))
         return second
 
-    def _record_request(self, api: str, request: Any, attempt: int | None) -> Callable[[Any], None]:
-        match api:
+    def _record_request(
+        self, context: RequestContext, attempt: int | None, second: SecondConnections | None
+    ) -> Callable[[Any], None]:
+        request: Any = context.request.body
+        match context.api_name:
             case "Produce":
                 return partial(self._record_acknowledgements, self._record_batches(request, attempt))
             case "EndTxn" if request.committed:
@@ -193,18 +197,16 @@ class Traffic:
                 # The next transaction may have the same epoch, even if this response is lost.
                 self._transactions.pop((request.producer_id, request.producer_epoch), None)
             case "Fetch":
-                return partial(self._record_fetch, attempt, self._list_fetch_offsets(request))
+                offsets = self._record_fetch_offsets(request, context.client.peer, second)
+                return partial(self._record_fetch, attempt, request, offsets)
             case "OffsetCommit":
                 return partial(self._record_commit, request)
             case "ShareFetch":
                 return partial(self._record_share_fetch, attempt)
         return lambda _: None
 
-    def _record_positions(self, api: str, request: Any, peer: str) -> None:
-        if api == "Fetch":
-            for partition, offset in self._list_fetch_offsets(request).items():
-                self.positions.record_fetch_request(partition, offset, peer)
-        elif api == "ListOffsets":
+    def _record_positions(self, api: str, request: Any) -> None:
+        if api == "ListOffsets":
             for partition, query in self._iter_partitions(request.topics):
                 if query.timestamp == LATEST_TIMESTAMP:
                     self.positions.record_end_poll(partition, trio.current_time())
@@ -220,12 +222,15 @@ class Traffic:
         elif api == "ShareFetch":
             self.positions.shared_topics.update(map(self.find_name, request.topics))
 
-    def _list_fetch_offsets(self, request: Any) -> dict[Partition, int]:
-        return {
-            (self.find_name(topic), partition.partition): partition.fetch_offset
-            for topic in request.topics
-            for partition in topic.partitions
-        }
+    def _record_fetch_offsets(
+        self, request: Any, peer: str, second: SecondConnections | None
+    ) -> Mapping[Partition, int]:
+        offsets = self._fetch_sessions.record_request(request)
+        for partition, offset in offsets.items():
+            self.positions.record_fetch_request(partition, offset, peer)
+        if second is not None:
+            second.polled_topics.update(topic for topic, _ in offsets)
+        return offsets
 
     def _record_batches(self, request: Any, attempt: int | None) -> dict[_WirePartition, SentBatch]:
         nth = self._request_counts["Produce"]
@@ -272,7 +277,10 @@ class Traffic:
             for batch in self._transactions.pop(producer, ()):
                 batch.state = WriteState.ACKNOWLEDGED
 
-    def _record_fetch(self, attempt: int | None, fetch_offsets: dict[Partition, int], response: Any) -> None:
+    def _record_fetch(
+        self, attempt: int | None, request: Any, fetch_offsets: Mapping[Partition, int], response: Any
+    ) -> None:
+        self._fetch_sessions.record_response(request, fetch_offsets, response)
         for partition, result in self._iter_partitions(response.responses):
             headers = [header for header in _iter_headers(result.records or b"") if not header.is_control]
             self.fetched[partition].update(range(header.base_offset, header.last_offset + 1) for header in headers)

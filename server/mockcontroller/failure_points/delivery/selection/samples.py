@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
+from mockcontroller.exchange.fetch_sessions import only_closes_session
 from mockcontroller.failure_points.cases.points import BaselineRequest, Point, number_requests
 from mockcontroller.failure_points.delivery.faults.table import FAULTS
 
@@ -27,9 +28,10 @@ def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[Basel
 
     ``baseline`` has the requests of each run without faults, and the result is in the order of the first run. The
     middle and the last request are counted in the run that has fewer requests of the API, so that a run with a fault
-    will likely reach them.
+    will likely reach them. A Fetch that only closes a fetch session is not counted, since a fault has nothing to hit
+    there, and a run without sessions does not send it.
     """
-    counts = [Counter(request.api for request in requests) for requests in baseline]
+    counts = [Counter(request.api for request in requests if not _closes_session(request)) for requests in baseline]
     requests = baseline[0]
     samples = []
     for point, request in zip(number_requests(requests), requests, strict=True):
@@ -39,6 +41,10 @@ def sample_requests(baseline: Sequence[Sequence[ReceivedRequest]]) -> list[Basel
             is_routed = point.api != "InitProducerId" or bool(getattr(request.body, "transactional_id", None))
             samples.append(BaselineRequest(point, refusal=None, at_broker=True, is_routed=is_routed))
     return samples
+
+
+def _closes_session(request: ReceivedRequest) -> bool:
+    return request.api == "Fetch" and only_closes_session(request.body)
 
 
 def list_further_writes(samples: Sequence[BaselineRequest], ledger: Ledger) -> list[BaselineRequest]:

@@ -35,6 +35,14 @@ def test_later_request_is_the_middle_of_the_shorter_run(counts, ordinals):
     assert names == [f"move@Fetch#{nth}" for nth in ordinals]
 
 
+def test_fetch_that_only_closes_a_session_is_not_counted():
+    closing = build_request("Fetch", session_id=77, session_epoch=-1)
+
+    names, _ = select("move", ["Fetch", "Fetch", closing, closing])
+
+    assert names == ["move@Fetch#1", "move@Fetch#2"]
+
+
 def test_fault_may_name_another_api_or_a_request_that_the_baseline_lacks():
     names, _ = select("move@JoinGroup,crash=after@Fetch#7", ["JoinGroup", "Fetch"])
 
