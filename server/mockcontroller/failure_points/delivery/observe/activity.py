@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from mockcontroller.failure_points.cases.broker_apis import READ_APIS
+from mockcontroller.failure_points.delivery.observe.unacknowledged import UnacknowledgedWrites
 
 _WRITE_APIS = frozenset(
     {"Produce", "InitProducerId", "AddPartitionsToTxn", "AddOffsetsToTxn", "TxnOffsetCommit", "EndTxn", "OffsetCommit"}
@@ -23,8 +24,7 @@ class Activity:
         """For each topic, the number of batches that were sent, plus the number of batches that were acknowledged."""
         self.pending_count = 0
         """The number of requests that store records, offsets or a transaction's state, and have no response yet."""
-        self.unacknowledged_count = 0
-        """The number of sent batches that still wait for their acknowledgement or have failed."""
+        self.unacknowledged = UnacknowledgedWrites()
 
     def begin_request(self, api: str) -> None:
         """Count a request that has arrived."""

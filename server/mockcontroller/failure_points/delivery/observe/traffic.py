@@ -245,7 +245,7 @@ class Traffic:
                 if request.acks == 0:
                     self.written_counts[batch.topic] += _count_records(data)
                 else:
-                    self.activity.unacknowledged_count += 1
+                    self.activity.unacknowledged.add(batch)
         return batches
 
     def _record_acknowledgements(self, batches: dict[_WirePartition, SentBatch], response: Any) -> None:
@@ -266,7 +266,7 @@ class Traffic:
         self._acknowledged_count += record_count
         self.written_counts[batch.topic] += record_count
         self.activity.writes[batch.topic] += 1
-        self.activity.unacknowledged_count -= 1
+        self.activity.unacknowledged.acknowledge(batch)
         for header in _iter_headers(batch.data):
             if header.is_transactional:
                 batch.state = WriteState.UNCOMMITTED

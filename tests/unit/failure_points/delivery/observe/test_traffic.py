@@ -42,9 +42,18 @@ def encode_records(count, **options):
 
 
 def send_records(traffic, count=1, **options):
-    partition = produce_request.PartitionProduceData(records=encode_records(count, **options))
+    return send_batch(traffic, encode_records(count, **options))
+
+
+def send_values(traffic, values, **options):
+    records = [Record(value.encode(), offset=offset) for offset, value in enumerate(values)]
+    return send_batch(traffic, encode_batch(records, **options))
+
+
+def send_batch(traffic, data):
+    partition = produce_request.PartitionProduceData(records=data)
     topic = produce_request.TopicProduceData(topic_id=TOPIC_ID, partition_data=[partition])
-    return send(traffic, messages.ProduceRequest(topic_data=[topic]))
+    return send(traffic, messages.ProduceRequest(acks=-1, topic_data=[topic]))
 
 
 def build_acknowledgement(error_code=0):
@@ -64,6 +73,51 @@ def test_write_is_acknowledged_only_if_a_response_without_an_error_reaches_its_p
 
     assert [batch.state for batch in traffic.sent] == [WriteState.ACKNOWLEDGED, *[WriteState.UNACKNOWLEDGED] * 4]
     assert (traffic.sent[0].topic, traffic.sent[0].topic_id, traffic.sent[0].base_offset) == ("orders", TOPIC_ID, 5)
+
+
+@pytest.mark.parametrize("failure", [build_acknowledgement(error_code=6), None], ids=["error", "no response"])
+@pytest.mark.parametrize(
+    ("later_batches", "has_failed"),
+    [([], True), (["c"], True), (["a"], True), (["ab"], False), (["a", "b"], False), (["abc"], False)],
+)
+def test_write_has_failed_until_retries_of_all_its_records_are_acknowledged(
+    traffic, failure, later_batches, has_failed
+):
+    for _ in range(2):
+        send_values(traffic, "ab", producer_id=9, producer_epoch=0)(failure)
+
+    for values in later_batches:
+        send_values(traffic, values, producer_id=9, producer_epoch=1)(build_acknowledgement())
+
+    assert bool(traffic.activity.unacknowledged) == has_failed
+
+
+def test_retry_counts_although_the_first_write_ends_after_it(traffic):
+    respond_late = send_values(traffic, "a")
+
+    send_values(traffic, "a")(build_acknowledgement())
+    respond_late(None)
+
+    assert not traffic.activity.unacknowledged
+
+
+def test_earlier_write_of_the_same_record_is_no_retry(traffic):
+    respond_to_first, respond_to_second = send_values(traffic, "a"), send_values(traffic, "a")
+
+    respond_to_first(build_acknowledgement())
+    respond_to_second(build_acknowledgement(error_code=6))
+
+    assert traffic.activity.unacknowledged
+
+
+def test_undecodable_write_is_retried_only_by_the_same_bytes(traffic):
+    send_batch(traffic, b"first")(None)
+
+    send_batch(traffic, b"second")(build_acknowledgement())
+    assert traffic.activity.unacknowledged
+
+    send_batch(traffic, b"first")(build_acknowledgement())
+    assert not traffic.activity.unacknowledged
 
 
 def test_transactional_write_is_acknowledged_by_the_commit_of_its_own_transaction(traffic):

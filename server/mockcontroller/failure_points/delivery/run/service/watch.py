@@ -242,7 +242,7 @@ class ServiceWatch:
             is_ready=has_connected and has_input,
             is_called=is_called,
             has_pending_write=self._activity.pending_count > 0 or not is_stable,
-            has_failed_write=self._activity.unacknowledged_count > 0,
+            has_failed_write=bool(self._activity.unacknowledged),
             has_fatal_error=self._state.fault_log.has_fatal_error,
             may_back_off=self._state.fault_log.may_back_off,
             is_rerun=self._state.is_rerun,
