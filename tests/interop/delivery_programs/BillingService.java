@@ -25,8 +25,7 @@ public final class BillingService {
                     producer.send(new ProducerRecord<>("invoices", order.key(), "invoice for " + order.value())).get();
                 }
                 if (!orders.isEmpty()) {
-                    // Without offsets, the commit would omit a partition whose leader has just moved.
-                    consumer.commitSync(orders.nextOffsets());
+                    consumer.commitSync();
                 }
             }
         }
