@@ -9,7 +9,7 @@ import pytest
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
 from tests.clients.services.catalog import SERVICES
-from tests.interop.real_kafka import RealCombined
+from tests.interop.real_kafka import RealBroker, RealCombined
 from tests.programs import require_program
 
 DOCUMENTED_RELEASE = "4.4.0"
@@ -50,6 +50,18 @@ def test_java_producer_hangs_after_aborted_offsets(node):
 
 def test_confluent_kafka_stalls_after_a_rejected_offset_fetch(node):
     assert run_program(sys.executable, "confluent_stall.py", "--bootstrap-server", node.bootstrap_server) == ["stalled"]
+
+
+def test_only_the_old_confluent_kafka_skips_records_after_a_late_validation(kafka_tools, tmp_path):
+    kafka_tools(DOCUMENTED_RELEASE)
+    program = "confluent_skipped_records.py"
+    with RealCombined(DOCUMENTED_RELEASE, properties=OF_ONE_BROKER) as first, RealBroker(first, first.node_id + 1):
+        # Each attempt is a race, since the client's Metadata request may wait behind the held response.
+        old_outputs = (run_with_packages(program, first, ["confluent-kafka==2.3.0"], tmp_path) for _ in range(5))
+        assert ["polled offsets: [0, 4]"] in old_outputs
+
+        lines = run_program(sys.executable, program, "--bootstrap-server", first.bootstrap_server)
+        assert lines == ["polled offsets: [0, 1, 2, 3, 4]"]
 
 
 def test_bytewax_succeeds_despite_a_rejected_write(node, tmp_path):
