@@ -200,7 +200,10 @@ class _Tracer:
         attempt = self._find_attempt(commit.attempt)
         hold_time = self._ledger.faults.call_hold_time
         calls = [call for log in self._ledger.call_logs for call in log.calls if call.has_response]
-        if hold_time is not None and any(hold_time < call.wall_time < commit.time for call in calls):
+        if self._ends_at_bad_record(commit):
+            fact += ", by the commit of a bad record"
+            advice = "commit a skipped record only together with its batch, once the records before it are written"
+        elif hold_time is not None and any(hold_time < call.wall_time < commit.time for call in calls):
             fact += ", once the calls for later records have finished"
             advice = "commit each partition only up to its first unfinished record"
         elif attempt is not None and attempt.signal_time is not None and attempt.signal_time <= commit.time:
@@ -209,10 +212,26 @@ class _Tracer:
         elif any(write.time <= commit.time for write in writes):
             fact += ", while the write is still pending"
             advice = "turn off auto-commit, wait for the result of each write, and commit afterwards"
+        elif self._ledger.input_log.bad_keys:
+            # The service was killed at this commit, so the run does not show whether it would still have written.
+            fact += ", by an early commit or because a bad record ends its whole batch"
+            advice = "handle the error of each record by itself, and commit only after the other records are written"
         else:
             fact += ", by auto-commit or an early commit"
             advice = "write first, check the result, and then commit the offset that follows the written record"
         return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, advice)
+
+    def _ends_at_bad_record(self, commit: Commit) -> bool:
+        """Whether the request of this commit has moved the offset of an input partition to just behind a bad record."""
+        if not self._ledger.input_log.bad_keys:
+            return False
+        ends = {
+            (each.topic, each.partition, each.offsets[-1])
+            for each in self._ledger.commits
+            if each.point == commit.point and each.offsets and each.topic in self._ledger.input_topics
+        }
+        # The inputs of a ledger leave out the bad records.
+        return bool(ends.difference(record.place for record in self._ledger.input_records))
 
     def _has_aborted(self, start_time: float, end_time: float) -> bool:
         return any(start_time <= time <= end_time for time in self._abort_times)

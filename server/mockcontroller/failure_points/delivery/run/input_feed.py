@@ -11,7 +11,12 @@ from mockcontroller.failure_points.delivery.kafka.input_producer import InputPro
 from mockcontroller.failure_points.delivery.kafka.topic_reader import PartitionLog, TopicReader
 from mockcontroller.failure_points.delivery.kafka.topics import TopicAccess
 from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
-from mockcontroller.failure_points.delivery.subject.input_parts import Parts, add_bad_records, divide_input
+from mockcontroller.failure_points.delivery.subject.input_parts import (
+    Parts,
+    add_bad_records,
+    divide_input,
+    locate_bad_records,
+)
 from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
 
 if TYPE_CHECKING:
@@ -72,6 +77,16 @@ class InputFeed:
             for name in self._staged_topics:
                 self.bad_keys.update(add_bad_records(partitions[name], all_records))
         return partitions
+
+    @cached_property
+    def bad_offsets(self) -> dict[Partition, range]:
+        """The offsets of the bad records in each partition that gets any, known before the input is written."""
+        return {
+            (name, index): offsets
+            for name in self._staged_topics
+            for index, parts in enumerate(self._partitions[name])
+            if (offsets := locate_bad_records(parts, self.bad_keys))
+        }
 
     async def write_whole_topics(self) -> None:
         """Write all records of the lookup tables, unless they are already written. Raises as `write_until` does."""

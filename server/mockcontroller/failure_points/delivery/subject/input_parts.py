@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from fractions import Fraction
 from itertools import chain, count, cycle, pairwise
 
@@ -63,6 +63,12 @@ def add_bad_records(partitions: Sequence[Parts], all_records: Sequence[InputReco
         parts[PARTS_BEFORE_POINT].insert(0, neighbour._replace(key=key, value=value, headers=()))
         keys.append(key)
     return keys
+
+
+def locate_bad_records(parts: Parts, bad_keys: Collection[bytes]) -> range:
+    """Return the offsets at which a partition stores the records that `add_bad_records` has inserted."""
+    start = sum(map(len, parts[:PARTS_BEFORE_POINT]))
+    return range(start, start + sum(record.key in bad_keys for record in parts[PARTS_BEFORE_POINT]))
 
 
 def _iter_unused_keys(model: bytes, records: Sequence[InputRecord]) -> Iterator[bytes]:

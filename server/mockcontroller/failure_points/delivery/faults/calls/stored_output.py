@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.process.client_process import ClientProcess
 
-_TIMEOUT_S = 5.0
+READ_TIMEOUT_S = 5.0
 """The time limit for reading the output. ``--output-command`` may block on a lock that the held application has."""
 
 
@@ -36,7 +36,7 @@ class StoredOutput(NamedTuple):
         written_count = sum(run.traffic.written_counts[topic] for topic in run.output_topics)
         record_count = written_count + len(run.http_records)
         entries = None
-        with trio.move_on_after(_TIMEOUT_S):
+        with trio.move_on_after(READ_TIMEOUT_S):
             entries = await run.peek_lines(process)
         lines = count_texts(entries or ())
         size = record_count + lines.total()

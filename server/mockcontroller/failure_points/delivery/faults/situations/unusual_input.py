@@ -7,13 +7,19 @@ from typing import TYPE_CHECKING, ClassVar
 
 import trio
 
+from mockcontroller.failure_points.delivery.faults.situations.bad_record_hold import (
+    find_hold_obstacle,
+    hold_at_bad_records,
+)
 from mockcontroller.failure_points.delivery.faults.situations.situation import Situation, process_parts
 from mockcontroller.failure_points.delivery.model.arrival import PART_COUNT, Arrival
 from mockcontroller.failure_points.delivery.run.staging import Progress
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.delivery_fault import FaultCoverage
+    from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
+    from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
 
 
 class _UnusualInput(Situation):
@@ -28,7 +34,11 @@ class _UnusualInput(Situation):
 
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         self.announce(run, f"writes {self.description}")
+        await self._disturb(run)
         await run.state.staging.wait_for(Progress.TAKEN)
+
+    async def _disturb(self, run: RunContext) -> None:
+        """Act on the service while it processes the unusual input. By default, nothing happens."""
 
 
 class Gaps(_UnusualInput):
@@ -56,7 +66,8 @@ class Gaps(_UnusualInput):
 class BadRecord(_UnusualInput):
     """Puts a tombstone and an undecodable record into the input.
 
-    This situation finds a service that drops a whole batch because one of its records is bad.
+    This situation finds a service that drops a whole batch because one of its records is bad. It also finds a
+    service whose commit of a bad record passes earlier records that are not written yet.
     """
 
     name = "bad-record"
@@ -69,6 +80,16 @@ class BadRecord(_UnusualInput):
     @property
     def is_fatal_error(self) -> bool:
         return True
+
+    async def _disturb(self, run: RunContext) -> None:
+        assert run.reference is not None
+        if run.reference.commits and find_hold_obstacle(run.reference, run.traced_outputs) is None:
+            await hold_at_bad_records(run)
+
+    def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
+        reference = baseline.first.ledger
+        obstacle = find_hold_obstacle(reference, baseline.traced_outputs) if reference.commits else None
+        return obstacle and f"a commit at a bad record that passes unwritten records, since {obstacle}"
 
 
 class InParts(Situation):
