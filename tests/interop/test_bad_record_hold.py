@@ -13,7 +13,8 @@ BAD_RECORD = name_case("bad-record")
 CRASH_AT_WRITE = {"http": "crash-in-call@Http#1", "kafka": "crash=before@Produce#1"}
 
 
-def judge(directory, output, faults, *arguments):
+def judge(directory, output, *arguments):
+    faults = f"bad-record,{CRASH_AT_WRITE[output]}"
     if output == "http":
         address = f"127.0.0.1:{reserve_port()}"
         arguments = (*arguments, "--url", f"http://{address}/invoices")
@@ -30,7 +31,7 @@ def list_unseen(report):
 
 @pytest.mark.parametrize("output", CRASH_AT_WRITE)
 def test_commit_of_a_skipped_record_loses_its_batch_only_at_a_bad_record(tmp_path, output):
-    report = judge(tmp_path, output, f"bad-record,{CRASH_AT_WRITE[output]}", "--commit-skipped")
+    report = judge(tmp_path, output, "--commit-skipped")
 
     assert list_verdicts(report) == {BAD_RECORD: "lost 3/3", CRASH_AT_WRITE[output]: "ok"}, report
     assert "by the commit of a bad record" in report.wrong[0].delivery.cause
@@ -38,6 +39,7 @@ def test_commit_of_a_skipped_record_loses_its_batch_only_at_a_bad_record(tmp_pat
 
 @pytest.mark.parametrize("output", CRASH_AT_WRITE)
 def test_service_that_commits_a_skipped_record_with_its_batch_passes(tmp_path, output):
-    report = judge(tmp_path, output, "bad-record")
+    report = judge(tmp_path, output)
 
-    assert (list_verdicts(report), report.risks, list_unseen(report)) == ({BAD_RECORD: "ok"}, [], []), report
+    assert list_verdicts(report) == {BAD_RECORD: "ok", CRASH_AT_WRITE[output]: "ok"}, report
+    assert (report.risks, list_unseen(report)) == ([], []), report

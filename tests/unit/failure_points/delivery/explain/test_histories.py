@@ -10,6 +10,7 @@ from mockcontroller.failure_points.delivery.explain.run_reports import report_ru
 from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
 from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
+from mockcontroller.failure_points.delivery.model.input_log import InputLog
 from mockcontroller.failure_points.delivery.model.ledger import Commit, Fetch, WriteState
 from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
@@ -130,6 +131,15 @@ def test_commit_past_a_held_call_names_the_later_records_only_if_any_has_finishe
     history = trace(build_loss([CRASHED, RELAY], [fetch(1), commit(4)], faults=faults, call_logs=logs))
 
     assert ("first unfinished record" in history.advice) == has_later_call
+
+
+@pytest.mark.parametrize(("offset", "fact"), [(4, "by the commit of a bad record"), (3, "ends its whole batch")])
+def test_bad_record_is_blamed_for_a_commit_only_if_the_commit_ends_there(offset, fact):
+    events = [fetch(1), commit(2)._replace(offsets=range(offset))]
+
+    history = trace(build_loss([CRASHED, RELAY], events, input_log=InputLog(bad_keys={b"bad"})))
+
+    assert fact in history.fact
 
 
 def test_loss_in_a_second_stage_has_the_history_of_that_stage():
