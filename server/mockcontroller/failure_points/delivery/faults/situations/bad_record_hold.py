@@ -87,7 +87,7 @@ async def _watch_commits(run: RunContext, writes: HeldWrites, unwritten: Unwritt
     """Return when the hold must end: after its time, after the process has exited, or after the process was killed."""
     process = run.state.newest_process
     deadline = trio.current_time() + AUTO_COMMIT_WAIT_S
-    run.state.record_intervention(f"holds the writes for up to {AUTO_COMMIT_WAIT_S:g} s")
+    run.state.record_intervention(f"holds the writes for up to {AUTO_COMMIT_WAIT_S:g} s from the Fetch of a bad record")
     # A restart waits for this block, so the hold affects only one process.
     async with run.state.change_cluster():
         is_over = False
