@@ -75,7 +75,7 @@ def test_limit_that_is_never_lifted_hangs(tmp_path, mode):
     report = judge(mode, input=write_orders(tmp_path), timeout=STALL_TIMEOUT_S)
 
     assert [(result.outcome.value, result.right) for result in report.results] == [("hung", False)], report
-    assert report.results[0].delivery.lost == 520
+    assert report.results[0].delivery.lost == 220
 
 
 def test_queue_that_overflows_loses_records(tmp_path):
@@ -104,7 +104,7 @@ def test_backlog_of_several_batches_arrives_in_one_poll(tmp_path):
         build_command("truncating_service.py"), faults="backlog", input=tmp_path / "orders.txt", **SERVICE_OPTIONS
     )
 
-    assert (list_verdicts(report), report.results[0].delivery.lost) == ({CASE: "lost 3/3"}, 500), report
+    assert (list_verdicts(report), report.results[0].delivery.lost) == ({CASE: "lost 3/3"}, 200), report
 
 
 @pytest.mark.parametrize("mode", ["quota", "latest"])

@@ -14,10 +14,12 @@ from typing import TYPE_CHECKING
 from mockcontroller.failure_points.cases.outcomes import Outcome
 from mockcontroller.failure_points.delivery.explain.remarks import Remark, describe_failure
 from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.faults.situations.backlog import InPortions, OneCopyEach
-from mockcontroller.failure_points.delivery.faults.situations.instances import SideBySide
+from mockcontroller.failure_points.delivery.faults.situations.backlog import Backlog
+from mockcontroller.failure_points.delivery.faults.situations.copies import InPortions, OneCopyEach
+from mockcontroller.failure_points.delivery.faults.situations.instances import Handover, SideBySide
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import InParts
 from mockcontroller.failure_points.delivery.faults.table import find_class, list_faults
+from mockcontroller.failure_points.delivery.model.copies import Copy
 from mockcontroller.failure_points.delivery.verdict.judge import Verdict, judge_run
 from mockcontroller.failure_points.delivery.verdict.stops import has_stopped_alive
 from mockcontroller.failure_points.process.client_output import last_lines
@@ -25,7 +27,7 @@ from mockcontroller.failure_points.process.placeholders import INSTANCE
 from mockcontroller.failure_points.report.results import describe_outcome
 
 if TYPE_CHECKING:
-    from mockcontroller.failure_points.cases.points import Case
+    from mockcontroller.failure_points.cases.points import Case, Point
     from mockcontroller.failure_points.delivery.faults.situations.situation import Situation
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.runner import ApplicationRunner
@@ -63,10 +65,10 @@ class Controls:
         return await self._check_parts(case) or Remark("the second instance cannot run beside the first", problem)
 
     async def check_copies(self, case: Case) -> Remark | None:
-        """Return the reason why a backlog case cannot be judged, or ``None`` if there is no such reason.
+        """Return the reason why a case with copies cannot be judged, or ``None`` if there is no such reason.
 
-        A backlog consists of copies of the input records with new ids. It can be judged only if the service treats a
-        copy like its original, which a control with one copy of each record shows.
+        The copies are input records with new ids. The case can be judged only if the service treats a copy like its
+        original, which a control with one copy of each record shows.
         """
         if not _has_copies(case):
             return None
@@ -77,6 +79,8 @@ class Controls:
             return None
         if self._baseline.is_backlog_unusual(ledger) and (obstacle := await self._check_stall(case, ledger)):
             return obstacle
+        if _has_stopped_before_copies(ledger):
+            return None
         text = "copies of the input with other ids do not arrive like their originals, or replace them"
         return Remark(text, _describe_copies(verdict))
 
@@ -88,7 +92,10 @@ class Controls:
         controls: list[type[Situation]] = [InParts, InPortions]
         if find_class(case[0].fault).needs_second_instance:
             controls.append(SideBySide)
-        ledgers = [self._ledgers.get(_build_run_key(control, case)) for control in controls]
+        ledgers = [self._ledgers.get(self._build_run_key(control, case)) for control in controls]
+        first_copies = self._ledgers.get(self._build_run_key(OneCopyEach, case)) if _has_copies(case) else None
+        if first_copies is not None and _has_stopped_before_copies(first_copies):
+            ledgers.append(first_copies)
         return [judge_run(case, ledger, self._baseline, has_wrong_control=True) for ledger in ledgers if ledger]
 
     def has_join_problem(self, case: Case) -> bool:
@@ -96,7 +103,7 @@ class Controls:
 
         The problem depends on timing, so the run of the case itself may not show it.
         """
-        ledger = self._ledgers.get(_build_run_key(SideBySide, case))
+        ledger = self._ledgers.get(self._build_run_key(SideBySide, case))
         if ledger is None or not find_class(case[0].fault).needs_second_instance:
             return False
         return self._describe_problem(case, ledger) is not None
@@ -107,11 +114,16 @@ class Controls:
         The run does not count if the control goes wrong too, since the way in which the input arrives then changes the
         output without any fault. Return ``None`` if the control passes.
         """
+        has_hung = verdict.outcome is Outcome.HUNG
+        needs_parts = not _has_copies(case) or has_hung or self.has_join_problem(case)
+        if needs_parts and (obstacle := await self._check_parts(case)):
+            return obstacle
+        copies = [Copy(*pair) for pair in verdict.account.ledger.originals.items()]
         # A backlog that has hung is not checked with the control that sends the copies in small portions. A service
         # that stalls for good at some limit would stall in that control too, which would then excuse the stall.
-        if not _has_copies(case) or verdict.outcome is Outcome.HUNG:
-            return await self._check_parts(case)
-        problem = self._describe_problem(case, await self._run(InPortions, case))
+        if not copies or not verdict.is_wrong or (has_hung and find_class(case[0].fault) is Backlog):
+            return None
+        problem = self._describe_problem(case, await self._run(InPortions, case, copies=copies))
         return None if problem is None else Remark("the copies do not arrive in small portions either", problem)
 
     async def _check_stall(self, case: Case, with_copies: Ledger) -> Remark | None:
@@ -119,7 +131,7 @@ class Controls:
         ledger = await self._run(InParts, case)
         if has_stopped_alive(with_copies):
             # The copies were enough to fill any batch, so a wait for a full batch does not explain a stop.
-            ledger = self._ledgers[_build_run_key(InParts, case)] = replace(ledger, waits_for_batches=False)
+            ledger = self._ledgers[self._build_run_key(InParts, case)] = replace(ledger, waits_for_batches=False)
         return await self._check_parts(case) if has_stopped_alive(ledger) else None
 
     async def _check_parts(self, case: Case) -> Remark | None:
@@ -131,13 +143,25 @@ class Controls:
             return Remark("the service exits or stalls when its input arrives in parts", problem)
         return Remark("the order of arrival changes the output", problem)
 
-    async def _run(self, control: type[Situation], case: Case) -> Ledger:
-        key = _build_run_key(control, case)
+    async def _run(self, control: type[Situation], case: Case, **words: object) -> Ledger:
+        key = self._build_run_key(control, case)
         if key not in self._ledgers:
-            ledger = await self._runner.run([control(control.name, case[0].point, case[0].words)])
+            point = self._choose_point(control, case)
+            ledger = await self._runner.run([control(control.name, point, {**case[0].words, **words})])
             self.waits_for_batches |= ledger.waits_for_batches
             self._ledgers[key] = ledger
         return self._ledgers[key]
+
+    def _choose_point(self, control: type[Situation], case: Case) -> Point:
+        # The point of a case with copies lies after the usual input, which both instances must share in their control.
+        return Handover.find_point(self._baseline) if control is SideBySide and _has_copies(case) else case[0].point
+
+    def _build_run_key(self, control: type[Situation], case: Case) -> object:
+        """Return the key under which the run of a control is cached. Cases with the same key share that run."""
+        if control is InPortions:
+            return control, case[0].fault
+        record_count = case[0].words["records"] if control is OneCopyEach else None
+        return control, self._choose_point(control, case), record_count
 
     def _may_be_rebalance_defect(self, case: Case, ledger: Ledger) -> bool:
         """Whether the only problem of the control with two instances is that records are missing.
@@ -171,9 +195,9 @@ def _has_copies(case: Case) -> bool:
     return list_faults(case)[0].arrival.has_copies
 
 
-def _build_run_key(control: type[Situation], case: Case) -> object:
-    """Return the key under which the run of a control is cached. Cases with the same key share that run."""
-    return control.name, case[0].point, tuple(case[0].words.items())
+def _has_stopped_before_copies(ledger: Ledger) -> bool:
+    """Whether the service stayed alive without fetching any copy, and so cannot have rejected the copies."""
+    return has_stopped_alive(ledger) and bool(ledger.originals) and not any(map(ledger.is_fetched, ledger.originals))
 
 
 def _describe_copies(verdict: Verdict) -> str:

@@ -112,6 +112,8 @@ class _Tracer:
         fact += ", but no write was sent for it" if has_visible_writes else ", but its output is not stored"
         if self._ledger.input_log.bad_keys:
             advice = "check whether a bad record ends its whole batch, and handle the error of each record by itself"
+        elif self._ledger.input_log.steps:
+            advice = "check whether the application or its client discards fetched records at that step without a seek"
         elif self._ledger.originals:
             advice = "check whether a full queue or a large poll makes the application drop records"
         else:

@@ -24,6 +24,7 @@ from mockcontroller.failure_points.delivery.explain.run_events import (
     list_nearby_requests,
     sample_events,
 )
+from mockcontroller.failure_points.delivery.explain.steps import describe_failed_step
 from mockcontroller.failure_points.delivery.explain.timeline import describe_timeline
 from mockcontroller.failure_points.delivery.faults.table import describe_case, list_faults
 from mockcontroller.failure_points.delivery.model.output import format_examples
@@ -120,7 +121,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         cause=find_usual_cause(case, verdict, baseline) if verdict.is_wrong else "",
         reordered=len(findings.order_changes),
         diverted=findings.diverted_count,
-        triggered=ledger.all_triggered,
+        # A case with copies omits its remaining steps once the service has failed at one.
+        triggered=ledger.all_triggered or (verdict.is_wrong and bool(ledger.originals)),
         ended_early=ledger.has_ended_early,
         stalled=has_stalled,
         fates=findings.fates.count_inputs() if is_complete else None,
@@ -146,6 +148,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         events=sample_events([*events, *list_call_events(ledger, baseline.call_profiles)], requests),
         difference=[
             *_describe_findings(findings, ledger, is_complete=is_complete),
+            *describe_failed_step(verdict),
             *_describe_dead_letters(findings, baseline),
             *ledger.faults.obstacles,
         ],

@@ -51,14 +51,14 @@ def describe_unconfirmed_losses(sightings: _Sightings) -> Iterator[str]:
         elif occasion.has_second_instance:
             yield f"in one run with a second instance, the output lacks {_list_losses(group)}"
             yield f"check the commits at a rebalance, and try {names} again"
-        elif occasion.has_copies:
-            yield f"at {names}, the output lacks {_list_losses(group)}"
-            yield "that is no wrong case, since copies of the input are also missing if they arrive in small portions"
-            yield "check whether the service or --output-command has a deliberate limit"
         elif occasion.has_stopped:
             yield f"in the control run of {names}, the service has stopped without any fault"
             yield f"it stayed alive while further input arrived, and left {_list_losses(group)}"
             yield "check that it keeps polling after it was idle, and raise --timeout if it only pauses"
+        elif occasion.has_copies:
+            yield f"at {names}, the output lacks {_list_losses(group)}"
+            yield "that is no wrong case, since copies of the input are also missing if they arrive in small portions"
+            yield "check whether the service or --output-command has a deliberate limit"
         else:
             yield f"at {names}, the output lacks {_list_losses(group)}"
             yield "that is no wrong case, since the output also differs without any fault if the input arrives in parts"

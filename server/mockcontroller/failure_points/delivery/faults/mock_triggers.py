@@ -1,9 +1,9 @@
-"""The mock-level faults with which the faults for applications watch or hold a Kafka request."""
+"""The mock-level faults with which the faults for applications watch, hold or delay a Kafka request."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping
-from contextlib import contextmanager
+from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Any, TypeVar
 
 import trio
@@ -50,23 +50,33 @@ def add_to_mock(run: RunContext, fault: _FaultT) -> _FaultT:
     return fault
 
 
-@contextmanager
-def hold_requests(run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool) -> Iterator[Fault]:
+def hold_requests(
+    run: RunContext, where: Callable[[ReceivedRequest], object], *, discards: bool
+) -> AbstractContextManager[Fault]:
     """During the block, hold every request of the application that ``where`` matches.
 
     After the block, the held requests are discarded if ``discards`` is set, and otherwise forwarded.
     """
+    return _disturb_requests(run, where, {"hold": True, "drop": "before" if discards else None})
 
+
+def delay_requests(run: RunContext, seconds: float) -> AbstractContextManager[Fault]:
+    """During the block, delay every request of the application, as a slow network would."""
+    return _disturb_requests(run, lambda _: True, {"delay": seconds})
+
+
+@contextmanager
+def _disturb_requests(
+    run: RunContext, where: Callable[[ReceivedRequest], object], action: Mapping[str, Any]
+) -> Iterator[Fault]:
     def matches(request: ReceivedRequest) -> object:
         return request.node_id in run.client.cluster.real_brokers and where(request)
 
-    held = add_to_mock(
-        run, Fault({"where": matches, "times": None, "hold": True, "drop": "before" if discards else None})
-    )
+    fault = add_to_mock(run, Fault({"where": matches, "times": None, **action}))
     try:
-        yield held
+        yield fault
     finally:
-        held.remove()
+        fault.remove()
 
 
 @contextmanager

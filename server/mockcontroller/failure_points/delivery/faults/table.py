@@ -23,6 +23,7 @@ from mockcontroller.failure_points.delivery.faults.rebalance import Rebalance
 from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
 from mockcontroller.failure_points.delivery.faults.sigterm import Sigterm
 from mockcontroller.failure_points.delivery.faults.situations.backlog import Backlog
+from mockcontroller.failure_points.delivery.faults.situations.churn import GroupChurn, LeaderChurn
 from mockcontroller.failure_points.delivery.faults.situations.instances import Handover, Takeover
 from mockcontroller.failure_points.delivery.faults.situations.restarts import ExpiredOffset, NoOffset, Resume
 from mockcontroller.failure_points.delivery.faults.situations.unusual_input import BadRecord, Gaps
@@ -56,8 +57,10 @@ FAULTS: Sequence[type[DeliveryFault]] = [
     BadRecord,
     NoOffset,
     Backlog,
+    LeaderChurn,
     Handover,
     Takeover,
+    GroupChurn,
     NoFault,
 ]
 """All fault classes, in the order in which the default cases at one request are run.

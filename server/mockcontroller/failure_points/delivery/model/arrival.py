@@ -30,6 +30,8 @@ class Arrival(NamedTuple):
     """
     has_copies: bool = False
     """Whether the runner writes copies of the input records, with new ids, after the last part."""
+    must_catch_up: bool = False
+    """Whether a service that leaves copies unfinished has stalled, even while the situation has further input."""
     may_reject_copies: bool = False
     """Whether the service might reject the copies of the input, since no run has shown yet that it accepts them."""
 

@@ -1,4 +1,4 @@
-"""The records that the runner invents for a backlog, and the outputs that they must reach."""
+"""The records that the runner invents for a backlog or a churn, and the outputs that they must reach."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@ that judges a run.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -21,6 +21,13 @@ _UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
 
 Place = tuple[str, int, int]
 """The topic, partition and offset of a record."""
+
+
+class Step(NamedTuple):
+    """One step of a churn, and the number of copies that the runner had written before that step."""
+
+    name: str
+    copy_count: int
 
 
 class InputLog(NamedTuple):
@@ -45,7 +52,11 @@ class InputLog(NamedTuple):
     has_repetitions: bool = False
     """Whether the runner has written some inputs a second time, at a moment that differs between runs."""
     originals: Mapping[Place, Place] = MappingProxyType({})
-    """For each input that the runner has generated, the input of which it is a copy with another id."""
+    """For each input that the runner has generated, the input of which it is a copy with another id.
+
+    The copies are in the order in which they were written.
+    """
+    steps: Sequence[Step] = ()
 
     @property
     def may_change_outputs(self) -> bool:

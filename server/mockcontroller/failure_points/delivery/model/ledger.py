@@ -161,6 +161,8 @@ class TopicLog(NamedTuple):
     """The positions inside the log that have neither a record nor a transaction marker. Only compaction causes them."""
     has_open_transaction: bool = False
     """Whether an open transaction hides the end of the log."""
+    has_replicas: bool = True
+    """Whether some partition has a second replica, so that its leader can move."""
 
 
 class StopReason(enum.Enum):

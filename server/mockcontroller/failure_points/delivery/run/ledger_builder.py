@@ -55,7 +55,6 @@ class LedgerBuilder:
         self._topics = TopicReader(run.client)
         self._reader = run.workspace.reader
         self._start_time = trio.current_time()
-        self._earlier_offsets: EndOffsets = {}
         self._unreadable: dict[str, str] = {}
 
     async def exclude_existing_records(self, topic_names: Collection[str]) -> None:
@@ -63,7 +62,9 @@ class LedgerBuilder:
 
         These topics are kept between runs, so the output of an earlier run could otherwise hide a loss in this run.
         """
-        self._earlier_offsets = await self._topics.list_end_offsets(self._client.find_topics(topic_names))
+        self._run.state.record_earlier_offsets(
+            await self._topics.list_end_offsets(self._client.find_topics(topic_names))
+        )
 
     async def build(self, faults: FaultLog, before_rerun: Ledger | None = None) -> Ledger:
         """Return the ledger of the attempts so far. The ledger lacks any records that an open transaction hides."""
@@ -140,6 +141,7 @@ class LedgerBuilder:
             has_markers=run.arrival.has_gaps,
             has_repetitions=run.state.earlier_output is not None,
             originals=dict(run.feed.originals),
+            steps=tuple(run.state.recovery.steps),
         )
 
     def _iter_deleted(self, first_offsets: Mapping[Partition, int]) -> Iterator[Place]:
@@ -158,7 +160,7 @@ class LedgerBuilder:
         fetched_names = {name for name, _ in self._traffic.fetched}.difference(COORDINATOR_TOPICS)
         logs = {}
         for topic in self._client.find_topics(own_names | written_names | fetched_names):
-            since = self._earlier_offsets if topic.name in written_names else {}
+            since = self._run.state.earlier_offsets if topic.name in written_names else {}
             try:
                 logs[topic.name] = await self._read_log(topic, since)
             except BatchError as error:
@@ -178,6 +180,7 @@ class LedgerBuilder:
             start_offsets={index: log.start_offset for index, log in partitions},
             gaps={(index, offset) for index, log in partitions for offset in log.gaps},
             has_open_transaction=any(log.has_open_transaction for _, log in partitions),
+            has_replicas=any(len(partition.replicas) > 1 for partition in topic.partitions.values()),
         )
 
     def _decode_write(self, sent: SentBatch) -> Write:

@@ -1,10 +1,11 @@
-"""Tracks which of the input copies in a backlog have reached the outputs, while the service runs."""
+"""Tracks which of the copies of the input have reached the outputs, while the service runs."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from mockcontroller.failure_points.delivery.kafka.topic_reader import EndOffsets, TopicReader
 from mockcontroller.failure_points.delivery.model.fragments import list_fragments
 from mockcontroller.failure_points.delivery.model.input_index import InputIndex
 from mockcontroller.failure_points.delivery.model.sources import HTTP_OUTPUT, LINES
@@ -16,16 +17,17 @@ if TYPE_CHECKING:
 
 
 class Receipts:
-    """Tracks which input ids have not yet appeared in each output, while a service works through a backlog.
+    """Tracks which input ids have not yet appeared in each output, while a service works through copies of its input.
 
     Only outputs with a certain link are tracked, which means that the runner knows where their records contain the id
     of an input. The missing ids decide when the run ends, and have no influence on its verdict.
 
     At first, each output is expected to get the same ids as in the baseline. `expect` adds the ids of copies.
-    ``inputs`` must include all copies that may be written later.
+    ``inputs`` must include all copies that may be written later. The topics are read from the offsets in ``since``, or
+    else from their start.
     """
 
-    def __init__(self, outputs: Mapping[str, TracedOutput], inputs: Sequence[Input]) -> None:
+    def __init__(self, outputs: Mapping[str, TracedOutput], inputs: Sequence[Input], since: EndOffsets) -> None:
         self.arrival_count = 0
         """The number of expected ids that have arrived. An id counts once for each output that it has reached."""
         self.holds_output = False
@@ -37,7 +39,7 @@ class Receipts:
         self._indexes = {source: InputIndex(output.link, inputs) for source, output in outputs.items()}
         self._missing_ids = {source: set(output.ids) for source, output in outputs.items()}
         self._has_copies = False
-        self._batch_count = 0
+        self._next_offsets = dict(since)
         self._request_count = 0
 
     @property
@@ -57,22 +59,24 @@ class Receipts:
 
     async def read_outputs(self, run: RunContext) -> None:
         """Read all outputs, and mark the ids in them as arrived. This runs ``--output-command``, if there is one."""
-        self.add_writes(run)
+        async with run.state.keep_cluster():
+            await self.read_records(run)
         if LINES in self._outputs:
             self.add(LINES, await run.peek_lines(run.state.newest_process) or ())
 
-    def add_writes(self, run: RunContext) -> None:
-        """Mark the ids in the newly sent Kafka records and HTTP requests as arrived.
+    async def read_records(self, run: RunContext) -> None:
+        """Mark the ids in the newly stored Kafka records and HTTP requests as arrived.
 
-        A Kafka record counts even without an acknowledgement, since no fault makes a write fail during a backlog.
+        A Kafka record counts once a ``read_committed`` consumer sees it. The caller must hold the cluster lock of
+        `RunState`. Raises as `DirectClient` does.
         """
         read_record = run.workspace.reader.read_record
-        batches = run.traffic.sent[self._batch_count :]
-        self._batch_count += len(batches)
-        for batch in batches:
-            topic = run.workspace.restore(batch.topic)
-            if topic in self._outputs:
-                self.add(topic, [read_record(record, batch.partition) for record in batch.list_records()])
+        for topic in run.client.find_topics(list(map(run.workspace.expand, self._outputs))):
+            logs = await TopicReader(run.client).read_committed(topic, self._next_offsets, waits=False)
+            for index, log in logs.items():
+                if log.records:
+                    self._next_offsets[topic.topic_id, index] = log.records[-1].offset + 1
+                    self.add(run.workspace.restore(topic.name), [read_record(record, index) for record in log.records])
         requests = run.http_records[self._request_count :]
         self._request_count += len(requests)
         self.add(HTTP_OUTPUT, [read_record(record, partition=0) for record in requests])

@@ -140,6 +140,17 @@ class RunContext:
                     own_copies = [copy for copy in copies if copy.record.topic == topic]
                     await self.feed.write_copies(self.workspace.expand(topic), own_copies)
 
+    async def excuses_exit(self, instance: int) -> bool:
+        """Return whether an instance that has just exited is restarted without using one of its `restarts`.
+
+        An exit is a correct response to a churn, as long as the service advances or further faults hit it.
+        """
+        receipts = self.state.receipts
+        if receipts is None or not self.state.recovery.is_pending:
+            return False
+        await receipts.read_outputs(self)
+        return self.state.recovery.record_exit(instance, receipts.arrival_count)
+
     async def read_lines(self) -> list[Entry]:
         """Return the output lines to compare with the baseline, after the application has ended.
 

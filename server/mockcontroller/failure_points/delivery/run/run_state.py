@@ -13,11 +13,13 @@ import trio
 from mockcontroller.failure_points.delivery.model.fault_log import FaultLog, Intervention
 from mockcontroller.failure_points.delivery.model.ledger import Attempt
 from mockcontroller.failure_points.delivery.run.application_process import ApplicationProcess
+from mockcontroller.failure_points.delivery.run.recovery import Recovery
 from mockcontroller.failure_points.delivery.run.second_instance import SecondInstance
 from mockcontroller.failure_points.delivery.run.staging import Staging
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.failure_points.delivery.kafka.topic_reader import EndOffsets
     from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
     from mockcontroller.failure_points.delivery.model.calls import Call
     from mockcontroller.failure_points.delivery.observe.traffic import Traffic
@@ -56,11 +58,13 @@ class RunState:
 
     def __init__(self, traffic: Traffic, *, expects_further_input: bool = False) -> None:
         self.staging = Staging()
+        self.recovery = Recovery()
         self.second = SecondInstance()
         self._traffic = traffic
         self._has_input = False
         self._expects_further_input = expects_further_input
         self._earlier_output: OutputMark | None = None
+        self._earlier_offsets: EndOffsets = {}
         self._receipts: Receipts | None = None
         self._processes: list[ApplicationProcess] = []
         self._attempts: list[Attempt] = []
@@ -100,6 +104,15 @@ class RunState:
         """Record that the runner is writing the extra input records, which happens only once in a run."""
         self._expects_further_input = False
         self._earlier_output = earlier_output
+
+    @property
+    def earlier_offsets(self) -> EndOffsets:
+        """The end offsets, at the start of this run, of the topics that are kept between runs."""
+        return self._earlier_offsets
+
+    def record_earlier_offsets(self, offsets: EndOffsets) -> None:
+        """Record where the output of earlier runs ends."""
+        self._earlier_offsets = offsets
 
     @property
     def receipts(self) -> Receipts | None:

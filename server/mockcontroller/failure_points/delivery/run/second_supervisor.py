@@ -19,9 +19,12 @@ async def supervise_second(run: RunContext, task_status: trio.TaskStatus[None] =
     second = run.state.second
     with second.keep_up():
         task_status.started()
-        for _ in range(run.restarts + 1):
+        restarts = run.restarts
+        while True:
             await _run_process(run)
-            if second.is_stopping:
+            if not second.is_stopping and not await run.excuses_exit(instance=2):
+                restarts -= 1
+            if second.is_stopping or restarts < 0:
                 break
 
 

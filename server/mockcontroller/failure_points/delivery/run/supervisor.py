@@ -116,6 +116,8 @@ class Supervisor:
             # and uses up no restart.
             if attempt.has_crashed or process.was_deployed or (process.has_ended_in_hold and attempt.result.exit):
                 continue
+            if attempt.stop is None and await run.excuses_exit(instance=1):
+                continue
             if attempt.result.exit in (0, None) or not restarts:
                 return
             restarts -= 1

@@ -10,9 +10,10 @@ backlog needs, and the groups whose keys belong to the crowded partition are pre
 
 from __future__ import annotations
 
-from collections import Counter
+from bisect import bisect_right
+from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import chain, islice
+from itertools import accumulate, chain, islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.fragments import iter_fragments
@@ -27,6 +28,9 @@ if TYPE_CHECKING:
 
 _SPREAD_SHARE = 1 / 4
 """The share of a backlog that is spread over all partitions. The rest of the default backlog exceeds 1,000 copies."""
+_SMALL_SHARE = 1 / 5
+"""The share of a backlog that arrives in small bursts. These copies are among the spread ones."""
+_SMALL_BURST_COUNT = 6
 _MAX_CANDIDATES = 30_000
 """The most copies that are made to choose from, since each takes time. This suffices for 20 partitions by default."""
 
@@ -67,8 +71,26 @@ class BacklogLayout:
         """One copy of each record. These copies have the longest ids."""
         return self._rounds[-1]
 
-    def choose_copies(self) -> dict[CopyNumber, Copy]:
-        """Return the copies of the backlog, in the order in which they are to be written."""
+    def choose_groups(self) -> list[list[Copy]]:
+        """Return groups with at most ``count`` copies in all, spread over the partitions like the input."""
+        groups = [[self._rounds[row][index] for row, index in group] for group in self._iter_groups()]
+        return groups[: bisect_right(list(accumulate(map(len, groups))), self._count)]
+
+    def choose_bursts(self) -> list[list[Copy]]:
+        """Return the copies of a backlog as several small bursts and, at the end of the list, one large burst."""
+        copies = self._choose_copies()
+        limit = int(self._count * _SMALL_SHARE)
+        small_bursts: dict[int, list[CopyNumber]] = defaultdict(list)
+        count = 0
+        for group in self._iter_groups():
+            if count + len(group) > limit:
+                break
+            small_bursts[count * _SMALL_BURST_COUNT // limit] += group
+            count += len(group)
+        bursts = [[copies.pop(number) for number in sorted(numbers)] for numbers in small_bursts.values()]
+        return [*bursts, list(copies.values())]
+
+    def _choose_copies(self) -> dict[CopyNumber, Copy]:
         copies = {
             CopyNumber(round_index, index): copy
             for round_index, round_copies in enumerate(self._rounds)

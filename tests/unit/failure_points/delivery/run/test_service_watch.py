@@ -227,11 +227,11 @@ async def learn_pace(run, *, commits=True):
     run.context = replace(run.context, has_faults=True)
 
 
-def add_backlog(run, values):
+async def add_backlog(run, values):
     """Append copies of the first input, each of which must reach the output."""
     original, *records = (Input(INPUT, entry) for entry in build_entries(f"a{values}"))
-    receipts = Receipts({OUTPUT: TracedOutput(Link(VALUE, VALUE), frozenset("a"))}, [original, *records])
-    receipts.add_writes(run.context)
+    receipts = Receipts({OUTPUT: TracedOutput(Link(VALUE, VALUE), frozenset("a"))}, [original, *records], {})
+    await receipts.read_records(run.context)
     receipts.expect([Copy(record, original) for record in records])
     run.state.follow_copies(receipts)
     run.broker.append(INPUT, build_records(values))
@@ -240,7 +240,7 @@ def add_backlog(run, values):
 @pytest.mark.parametrize("commits", [True, False])
 async def test_backlog_stalls_only_once_no_further_id_arrives(run, commits, autojump_clock):
     await learn_pace(run, commits=commits)
-    add_backlog(run, "defghij")
+    await add_backlog(run, "defghij")
 
     async with watch_service(run) as wait:
         for value in "defg":
@@ -258,7 +258,7 @@ async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for
         run.write("abc")
         run.commit(3)
         assert await wait(QUIET_S + 1)
-    add_backlog(run, "defghi")
+    await add_backlog(run, "defghi")
 
     async with watch_service(run) as wait:
         assert await wait(119) is None
@@ -267,7 +267,7 @@ async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for
 
 async def test_backlog_that_is_committed_without_its_output_is_no_stall(run, autojump_clock):
     await learn_pace(run)
-    add_backlog(run, "defg")
+    await add_backlog(run, "defg")
 
     async with watch_service(run) as wait:
         run.commit(7)
@@ -281,7 +281,7 @@ async def test_only_a_few_copies_may_wait_for_a_full_batch(run, written, reason,
     await learn_pace(run)
     run.context = replace(run.context, arrival=Arrival(has_copies=True))
     run.context.pace.waits_for_batches = True
-    add_backlog(run, "defgh")
+    await add_backlog(run, "defgh")
 
     async with watch_service(run) as wait:
         run.write(written)

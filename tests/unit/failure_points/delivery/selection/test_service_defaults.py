@@ -88,7 +88,7 @@ def test_topic_that_the_limit_leaves_without_a_rejection_is_named():
 
 
 def test_cases_of_two_instances_come_on_top():
-    assert list_names(instances=2) == [*list_names(), "handover@Input#5", "takeover@Input#5"]
+    assert list_names(instances=2) == [*list_names(), "handover@Input#5", "takeover@Input#5", "group-churn@Input#9"]
 
 
 def test_all_keeps_each_default_case():

@@ -35,9 +35,13 @@ def list_orders(count=20, key_count=20):
     return [(b"customer-%d" % (number % key_count), {"id": f"A{7001 + number}"}) for number in range(count)]
 
 
-def choose_copies(inputs, settings, partition_count=2, count=1500, path=ID):
+def build_layout(inputs, settings, partition_count=2, count=1500, path=ID):
     partition_counts = {record.topic: partition_count for record in inputs}
-    return list(BacklogLayout(inputs, [path], count, partition_counts, settings).choose_copies().values())
+    return BacklogLayout(inputs, [path], count, partition_counts, settings)
+
+
+def choose_copies(*arguments, **options):
+    return [copy for burst in build_layout(*arguments, **options).choose_bursts() for copy in burst]
 
 
 def count_by_partition(copies):
@@ -64,11 +68,25 @@ def read_field(record, name="id"):
     ],
 )
 def test_one_partition_gets_more_than_1000_copies_and_each_gets_some(orders, partition_count, settings):
-    copies = choose_copies(build_inputs(orders, settings, partition_count), settings, partition_count)
+    bursts = build_layout(build_inputs(orders, settings, partition_count), settings, partition_count).choose_bursts()
 
-    sizes = count_by_partition(copies)
+    copies = [copy for burst in bursts for copy in burst]
+    sizes = count_by_partition(bursts[-1])
     assert len(copies) == len({read_field(copy.record) for copy in copies}) == 1500
-    assert (max(sizes.values()) > 1000, len(sizes)) == (True, partition_count)
+    assert (max(sizes.values()) > 1000, len(count_by_partition(copies))) == (True, partition_count)
+
+
+def test_backlog_has_six_small_bursts_beside_the_large_one():
+    bursts = build_layout(build_inputs(list_orders(), UNKEYED), UNKEYED).choose_bursts()
+
+    assert list(map(len, bursts)) == [50] * 6 + [1200]
+
+
+@ANY_SETTINGS
+def test_churn_gets_only_whole_groups_within_its_limit(settings):
+    groups = build_layout(build_inputs(list_orders(21, key_count=3), settings), settings).choose_groups()
+
+    assert (len(groups), set(map(len, groups))) == (1500 // 7, {7})
 
 
 def test_copy_of_keyed_input_is_in_the_partition_of_its_key():

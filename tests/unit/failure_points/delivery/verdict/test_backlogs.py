@@ -1,6 +1,7 @@
 """When a service gets a backlog, and how its runs decide that case."""
 
 import json
+import re
 from dataclasses import replace
 
 import pytest
@@ -44,6 +45,19 @@ LOSSY = build_copied(IDS[:9])
 
 def run_backlog(*ledgers, usual=USUAL):
     return run_situation("backlog", *ledgers, usual=usual)
+
+
+def test_stall_before_the_first_copy_is_fetched_is_no_rejection_of_the_copies():
+    def build_unread(count):
+        return build_copied(ORIGINALS, count, build_stall(), committed_count=4, fetched=USUAL.fetched)
+
+    hung = run_backlog(build_unread(8), USUAL, build_unread(12))
+    passed = run_backlog(build_unread(8), USUAL, COMPLETE)
+
+    assert [(result.outcome.value, result.right) for result in hung.results] == [("hung", False)]
+    assert [(risk.code, "stopped without any fault" in risk.message) for risk in passed.risks] == [
+        ("unconfirmed-loss", True)
+    ]
 
 
 def test_backlog_that_arrives_needs_no_control():
@@ -160,7 +174,9 @@ def select(usual=USUAL, **settings):
     baseline = build_baseline(usual, service=True, input="orders", **settings)
     selection = select_service_cases(baseline, PLAN, 2)
     not_tried = Summary(baseline).build_report([], selection).coverage.not_tried
-    return CASE in map(format_case, selection.cases), "".join(line for line in not_tried if "a backlog (" in line)
+    return CASE in map(format_case, selection.cases), "".join(
+        line for line in not_tried if re.search(r"a backlog[^(]* \(", line)
+    )
 
 
 def build_paced(*gaps_s):

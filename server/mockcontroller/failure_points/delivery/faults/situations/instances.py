@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import AsyncIterator, Sequence
+from contextlib import asynccontextmanager
 from typing import TYPE_CHECKING
 
 import trio
@@ -30,7 +31,9 @@ if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.model.ledger import Ledger
     from mockcontroller.failure_points.delivery.run.run_context import RunContext
     from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
+    from mockcontroller.faults.fault import Fault
 
+REBALANCE_STALL = "it does not go on after a rebalance; set up and resume each partition anew when it is assigned"
 _WRITE_WAIT_S = 2.0
 """How long a situation waits for the service to send a write that can be held.
 
@@ -77,16 +80,16 @@ class TwoInstances(Situation):
         return None
 
     def explain_stall(self) -> str | None:
-        return "it does not go on after a rebalance; set up and resume each partition anew when it is assigned"
+        return REBALANCE_STALL
 
     async def _join(self, run: RunContext, nursery: trio.Nursery) -> None:
         await run.state.staging.wait_for(Progress.DONE)
         await nursery.start(supervise_second, run)
-        await _wait_for_assignment(run)
+        await wait_for_assignment(run)
 
 
 class SideBySide(TwoInstances):
-    """The control run for `Handover` and `Takeover`: both instances process the input, and nothing disturbs them."""
+    """The control run for the cases with a second instance: both process the input, and nothing disturbs them."""
 
     name = "side-by-side"
 
@@ -110,7 +113,7 @@ class Handover(TwoInstances):
     async def play(self, run: RunContext, nursery: trio.Nursery) -> None:
         await run.state.staging.wait_for(Progress.DONE)
         await self._join_during_work(run, nursery)
-        await _wait_for_assignment(run)
+        await wait_for_assignment(run)
         await process_parts(run, PART_COUNT - 1)
         _require_input(run)
         with run.state.keep_waiting():
@@ -119,12 +122,7 @@ class Handover(TwoInstances):
         await _go_on_without_second(run, nursery)
 
     async def _join_during_work(self, run: RunContext, nursery: trio.Nursery) -> None:
-        def is_second_join(request: ReceivedRequest) -> bool:
-            return request.api in JOIN_APIS and _is_second(run, request.peer)
-
-        with run.state.keep_waiting(), hold_requests(run, is_second_join, discards=False) as join:
-            await nursery.start(supervise_second, run)
-            await wait_until(lambda: join.hits or not run.state.second.is_up, run.application.settings.timeout)
+        async with hold_second_join(run, nursery) as join:
             with hold_writes(run, ["Produce"], lambda peer: not _is_second(run, peer), discards=False) as is_held:
                 await write_parts(run, 2)
                 await wait_until(is_held, _WRITE_WAIT_S)
@@ -172,24 +170,49 @@ class Takeover(TwoInstances):
         return None
 
 
+@asynccontextmanager
+async def hold_second_join(run: RunContext, nursery: trio.Nursery) -> AsyncIterator[Fault]:
+    """Start the second instance, and enter the block once that instance is ready to join the group.
+
+    The instance joins when the yielded fault is removed. The block does not count as a stall of the service.
+    """
+
+    def is_second_join(request: ReceivedRequest) -> bool:
+        return request.api in JOIN_APIS and _is_second(run, request.peer)
+
+    with run.state.keep_waiting(), hold_requests(run, is_second_join, discards=False) as join:
+        await nursery.start(supervise_second, run)
+        await wait_until(lambda: join.hits or not run.state.second.is_up, run.application.settings.timeout)
+        yield join
+
+
 async def _go_on_without_second(run: RunContext, nursery: trio.Nursery) -> None:
     """Write the rest of the input after the second instance has ended, and resolve what that instance left open.
 
-    The time spent waiting for the instance's share-group locks and transactions does not count as a stall. Perhaps only
-    the second instance can commit its open transaction, so it is restarted before the runner aborts the transaction.
+    The time spent waiting for the instance's share-group locks and transactions does not count as a stall.
     """
     with run.state.keep_waiting():
         await write_parts(run, PART_COUNT)
         await trio.sleep(run.traffic.share_lock_s)
+        await resolve_second_transactions(run, nursery)
+
+
+async def resolve_second_transactions(run: RunContext, nursery: trio.Nursery) -> None:
+    """Wait until the transactions have ended that a process of the second instance has left open.
+
+    Perhaps only the second instance can commit such a transaction, so it is restarted before the runner aborts one.
+    """
+    await wait_until_idle(run)
+    if run.state.open_transactions and not run.state.second.is_up:
+        await nursery.start(supervise_second, run)
+        await wait_until(lambda: _has_joined(run) or not run.state.second.is_up, run.application.settings.timeout)
         await wait_until_idle(run)
-        if run.state.open_transactions:
-            await nursery.start(supervise_second, run)
-            await wait_until(lambda: _has_joined(run) or not run.state.second.is_up, run.application.settings.timeout)
-            await wait_until_idle(run)
-            await abort_open_transactions(run)
+    if run.state.open_transactions:
+        await abort_open_transactions(run)
 
 
-async def _wait_for_assignment(run: RunContext) -> None:
+async def wait_for_assignment(run: RunContext) -> None:
+    """Wait until the second instance fetches input. Raises `NotMetError` if it does not."""
     with run.state.keep_waiting():
         await wait_until(lambda: _has_assignment(run) or not run.state.second.is_up, run.application.settings.timeout)
     _require_process(run)

@@ -78,6 +78,8 @@ class Status(NamedTuple):
     """Whether the input of this run arrives in parts."""
     expects_input: bool = False
     """Whether a situation still has steps to take, such as writing more parts of the input."""
+    must_catch_up: bool = False
+    """Whether the service must finish the copies so far, before the situation takes its next step."""
     may_reject_input: bool = False
     """Whether the input has bad records, or copies of records that the service is not yet known to accept."""
     missing_id_count: int = 0
@@ -202,13 +204,13 @@ class Pace:
         return StopReason.STALLED if is_overdue else None
 
     def _owes_copies(self, status: Status) -> bool:
-        """Whether the service still has to process copies of a backlog, and so must not count as done.
+        """Whether the service still has to process copies of its input, and so must not count as done.
 
         That is true if copies have neither reached the output nor been committed, unless the service may just be
         waiting for a batch to fill. A client fetches far ahead of its work. So for a service that never commits, only
         the missing ids show that it has stopped in the middle of a backlog.
         """
-        if not status.missing_id_count or status.holds_output or status.expects_input:
+        if not status.missing_id_count or status.holds_output or (status.expects_input and not status.must_catch_up):
             return False
         # The baseline's input was enough to fill a batch, so a batch has at most that many records.
         may_wait_for_batch = self.waits_for_batches or bool(self._topics_without_offsets)

@@ -174,6 +174,8 @@ class ServiceWatch:
         status = await self._read_status()
         # The output command may lock a database, so it runs only while the service seems to have nothing to do.
         seems_done = self._pace.is_caught_up(status) or status.idle_s > RETRY_WAIT_S
+        # A situation that waits for its copies cannot wait for the service's commit interval each time.
+        seems_done |= status.expects_input and status.missing_id_count > 0 and status.is_fetched
         is_due = trio.current_time() - self._lines_time >= _LINES_INTERVAL_S
         if (seems_done and is_due) or self._pace.choose_stop(status) is not None:
             await self._read_lines()
@@ -223,11 +225,11 @@ class ServiceWatch:
             self._clock.update({_CALLS: call_count}, start_time)
             is_stable = await self._backlog.catch_up(read_topics | self._written_topics)
             backlog = await self._backlog.measure(read_topics)
+            receipts = self._state.receipts
+            if receipts is not None:
+                await receipts.read_records(run)
         if start_time - self._clock.get_last_change([_INPUT]) > _TRACING_DELAY_S:
             self._throughput.update(self._written_topics - run.input_topics)
-        receipts = self._state.receipts
-        if receipts is not None:
-            receipts.add_writes(run)
         self._update_clock()
         written_counts = run.traffic.written_counts
         written_count = sum(written_counts[topic] for topic in written_counts.keys() - self._endless_topics)
@@ -249,6 +251,7 @@ class ServiceWatch:
             has_lagging_topic=self._throughput.has_lagging_topic,
             is_staged=run.arrival.is_staged,
             expects_input=self._state.staging.is_active,
+            must_catch_up=run.arrival.must_catch_up,
             has_polled=self._activity.poll_count > 0,
             may_reject_input=run.arrival.has_bad_records or run.arrival.may_reject_copies,
             missing_id_count=0 if receipts is None else receipts.missing_count,

@@ -1,0 +1,54 @@
+"""Writes copies of the input for a situation, and waits until the service has stored them."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import TYPE_CHECKING
+
+import trio
+
+from mockcontroller.failure_points.delivery.kafka.direct_client import POLL_S
+from mockcontroller.failure_points.delivery.run.staging import Progress
+
+if TYPE_CHECKING:
+    from mockcontroller.failure_points.delivery.model.copies import Copy
+    from mockcontroller.failure_points.delivery.run.receipts import Receipts
+    from mockcontroller.failure_points.delivery.run.run_context import RunContext
+
+
+class CopyWriter:
+    """The copies that one run has written, and the service's lag behind them. Raises as `DirectClient` does."""
+
+    def __init__(self, run: RunContext, receipts: Receipts) -> None:
+        self.run = run
+        self.excused_count = receipts.missing_count
+        """The number of ids that were missing when the service was last done, for example in an incomplete batch."""
+        self._receipts = receipts
+
+    @property
+    def holds_output(self) -> bool:
+        """Whether the service seems to flush its output only when it stops."""
+        return self._receipts.holds_output
+
+    @property
+    def lag(self) -> int:
+        """The number of ids that the service has yet to store."""
+        return max(self._receipts.missing_count - self.excused_count, 0)
+
+    async def write(self, copies: Sequence[Copy]) -> None:
+        """Append copies to the input."""
+        await self.run.write_copies(copies)
+
+    async def wait_until_stored(self) -> None:
+        """Wait until the service has stored the copies so far, or is done without them. Commits are not awaited."""
+
+        async def wait_until_done() -> None:
+            await self.run.state.staging.wait_for(Progress.DONE)
+            nursery.cancel_scope.cancel()
+
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(wait_until_done)
+            while self.lag:  # noqa: ASYNC110 - no single event tells that
+                await trio.sleep(POLL_S)
+            nursery.cancel_scope.cancel()
+        self.excused_count = self._receipts.missing_count
