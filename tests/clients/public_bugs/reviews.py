@@ -20,9 +20,7 @@ class Review(NamedTuple):
 REVIEWS: Mapping[str, Review] = {
     "kafkajs-562": Review(note="No case compacts the input."),
     "eventsourcing-112": Review(["crash=before@Produce#*"]),
-    "kafka-python-3106": Review(
-        note="The bug needs a new leader epoch during a backlog that one Fetch does not cover."
-    ),
+    "kafka-python-3106": Review(["leader-churn@Input#*"]),
     "kafka-python-3131": Review(
         ["handover@Input#*"], note="Both variants have a rebalance listener, since the bug does not occur without one."
     ),
@@ -40,8 +38,8 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "change-propagation": Review(["slow-call@Http#*"]),
     "confluent-javascript-528": Review(
-        note="No default case holds a write for longer than `max.poll.interval.ms`, which is 10 s in both variants."
-        " With 20 orders, `--faults delay=15@Produce#1` misses the bug too."
+        ["leader-churn@Input#*"],
+        note="Both variants set `max.poll.interval.ms` to 10 s. No case outlasts its default of five minutes.",
     ),
     "platformatic-228": Review(
         ["gaps@Input#*", "backlog@Input#*"],
@@ -52,11 +50,10 @@ REVIEWS: Mapping[str, Review] = {
         " The bug matches the linked report only by its symptom and trigger.",
     ),
     "librdkafka-4425": Review(
-        note="No default case changes a leader twice. The search of the issue tracker that led to this report"
-        " named a suspected cause as well as the symptom."
+        ["leader-churn@Input#*"],
+        note="Release 2.3.0 repairs the hang, but can lose records at a leader change until 2.8.0. The search of the"
+        " issue tracker that led to this report named a suspected cause as well as the symptom.",
     ),
-    "alpakka-382": Review(
-        note="The loss is a rare race. The reproduction has 12 rebalances under traffic, and a case only one or two."
-    ),
-    "sarama-3514": Review(note="No default case stops a broker. `--faults broker-crash` misses the bug too."),
+    "alpakka-382": Review(["group-churn@Input#*"], is_race=True, note="The loss is a rare race."),
+    "sarama-3514": Review(["group-churn@Input#*"], is_race=True),
 }
