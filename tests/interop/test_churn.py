@@ -67,6 +67,16 @@ def test_only_group_churn_finds_a_member_that_stops_after_several_rebalances(jud
     assert f"the service stopped after {step}" in report.results[-1].difference
 
 
+def test_group_churn_finds_a_loss_also_with_few_keys_in_a_long_input(judge, tmp_path):
+    orders = tmp_path / "keyed.txt"
+    orders.write_text("".join(f"customer-{number % 3}:A{number}\n" for number in range(7001, 7301)))
+
+    (result,) = judge("discard", "group-churn", input=orders, key_separator=":").results
+
+    assert (result.outcome.value, result.right) == ("lost", False)
+    assert any(line.startswith("the service first lost records after") for line in result.difference)
+
+
 def test_only_the_small_bursts_of_a_backlog_find_a_consumer_that_stops_after_the_large_one(judge):
     report = judge("one-backlog", "resume,backlog,leader-churn", timeout=STALL_TIMEOUT_S)
 

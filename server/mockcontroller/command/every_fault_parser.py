@@ -278,7 +278,8 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
         "as in elect@UnregisterController#1, and + combines two; broker-errors stands for errors such as "
         f"NOT_COORDINATOR; with --real-brokers there are also {format_names_for_help(needs_service=False)}, "
         f"and with --service {format_names_for_help(needs_service=True)}; "
-        "a service gets only a few default cases, unless this is 'all', and backlog gives it invented records; "
+        "a service gets only a few default cases, unless this is 'all'; "
+        "backlog and the churns give it invented records; "
         f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
         f"or with --real-brokers {format_defaults()}, rejected-batch for each written topic, and the faults at "
         "the calls to --dependency and --output-http",

@@ -7,6 +7,7 @@ batches        It waits for five orders, and never flushes fewer.
 slow           It takes a tenth of a second for each order.
 stale-epoch    It stops reading once the orders of a partition have had four leader epochs.
 epoch-gap      It drops the first order of each leader epoch from the fourth on.
+discard        It writes its orders once a second, and at a revocation it commits them unwritten.
 leak           It stops reading at its fourth revocation.
 one-backlog    It stops reading once it has worked off a backlog that has filled a poll.
 """
@@ -29,6 +30,7 @@ consumer = Consumer({"bootstrap.servers": servers, "heartbeat.interval.ms": 500,
 epochs = {}
 counts = Counter()
 batch = []
+write_time = 0.0
 
 
 def check(error, _record):
@@ -38,6 +40,8 @@ def check(error, _record):
 
 def on_revoke(_consumer, _partitions):
     counts["leak"] += 1
+    if mode == "discard" and batch:
+        consumer.commit(asynchronous=False)
     batch.clear()
     if mode == "exit" and counts["leak"] > 1 and not stopping.is_set():
         os._exit(1)
@@ -98,7 +102,9 @@ while not stopping.is_set():
     if counts["full polls"] and is_at_end():
         counts["one-backlog"] = LIMIT
     batch += polled
-    if batch and (mode != "batches" or len(batch) == 5):
+    is_due = {"batches": len(batch) == 5, "discard": time.monotonic() > write_time + 1}.get(mode, True)
+    if batch and is_due:
+        write_time = time.monotonic()
         write_and_commit(batch)
         batch.clear()
 consumer.close()

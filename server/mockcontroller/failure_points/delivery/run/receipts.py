@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from mockcontroller.failure_points.delivery.kafka.topic_reader import EndOffsets, TopicReader
@@ -52,10 +52,15 @@ class Receipts:
         if not self._has_copies:
             self.holds_output = self.missing_count > 0
             self._has_copies = True
+        for copy in copies:
+            for source, new_id in self.iter_ids(copy):
+                self._missing_ids[source].add(new_id)
+
+    def iter_ids(self, copy: Copy) -> Iterator[tuple[str, str]]:
+        """Yield each output that a copy must reach, with each id that the output must get."""
         for source, (link, usual_ids) in self._outputs.items():
-            for copy in copies:
-                id_pairs = zip(*(list_fragments(record.entry, link.input_path) for record in copy), strict=False)
-                self._missing_ids[source].update(new_id for new_id, old_id in id_pairs if old_id in usual_ids)
+            id_pairs = zip(*(list_fragments(record.entry, link.input_path) for record in copy), strict=False)
+            yield from ((source, new_id) for new_id, old_id in id_pairs if old_id in usual_ids)
 
     async def read_outputs(self, run: RunContext) -> None:
         """Read all outputs, and mark the ids in them as arrived. This runs ``--output-command``, if there is one."""

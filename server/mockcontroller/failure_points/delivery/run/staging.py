@@ -17,6 +17,8 @@ class Progress(enum.IntEnum):
     """The service has picked up the input, so that records written now would go into another batch."""
     DONE = enum.auto()
     """The service has finished the input, and the runner would stop it if no more input were to come."""
+    COMMITTED = enum.auto()
+    """The service is done, and its commits cover the whole input."""
 
 
 class Staging:
@@ -34,11 +36,12 @@ class Staging:
         self._reported.set()
         self._reported = trio.Event()
 
-    async def wait_for(self, progress: Progress) -> None:
-        """Wait for the next report that the service has reached at least ``progress``.
+    async def wait_for(self, progress: Progress) -> Progress:
+        """Wait for the next report that the service has reached at least ``progress``, and return that report.
 
         Earlier reports are ignored, because they may predate the newest input.
         """
         await self._reported.wait()
         while self._progress < progress:
             await self._reported.wait()
+        return self._progress

@@ -11,9 +11,9 @@ backlog needs, and the groups whose keys belong to the crowded partition are pre
 from __future__ import annotations
 
 from bisect import bisect_right
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
-from itertools import accumulate, chain, islice
+from itertools import accumulate, chain, islice, pairwise
 from typing import TYPE_CHECKING, NamedTuple
 
 from mockcontroller.failure_points.delivery.model.fragments import iter_fragments
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 _SPREAD_SHARE = 1 / 4
 """The share of a backlog that is spread over all partitions. The rest of the default backlog exceeds 1,000 copies."""
 _SMALL_SHARE = 1 / 5
-"""The share of a backlog that arrives in small bursts. These copies are among the spread ones."""
+"""The share of a backlog that arrives in small bursts. These copies come last, like the spread ones."""
 _SMALL_BURST_COUNT = 6
 _MAX_CANDIDATES = 30_000
 """The most copies that are made to choose from, since each takes time. This suffices for 20 partitions by default."""
@@ -65,30 +65,32 @@ class BacklogLayout:
             [self._place(copy, copy.original.entry.partition) for copy in copies]
             for copies in copy_inputs(inputs, id_paths, candidate_count)
         ]
+        self._groups = _find_groups(self._rounds[0])
 
     @property
     def last_round(self) -> Sequence[Copy]:
         """One copy of each record. These copies have the longest ids."""
         return self._rounds[-1]
 
-    def choose_groups(self) -> list[list[Copy]]:
-        """Return groups with at most ``count`` copies in all, spread over the partitions like the input."""
-        groups = [[self._rounds[row][index] for row, index in group] for group in self._iter_groups()]
-        return groups[: bisect_right(list(accumulate(map(len, groups))), self._count)]
+    def choose_blocks(self) -> list[list[Copy]]:
+        """Return up to ``count`` copies that are spread like the input, in the order in which they are to be written.
+
+        The copies are divided into the smallest blocks that keep each group together.
+        """
+        groups = list(self._iter_groups())
+        numbers = sorted(chain(*groups[: bisect_right(list(accumulate(map(len, groups))), self._count)]))
+        copies = [self._rounds[round_index][index] for round_index, index in numbers]
+        return [copies[start:end] for start, end in pairwise([0, *self._list_block_ends(numbers)])]
 
     def choose_bursts(self) -> list[list[Copy]]:
-        """Return the copies of a backlog as several small bursts and, at the end of the list, one large burst."""
-        copies = self._choose_copies()
-        limit = int(self._count * _SMALL_SHARE)
-        small_bursts: dict[int, list[CopyNumber]] = defaultdict(list)
-        count = 0
-        for group in self._iter_groups():
-            if count + len(group) > limit:
-                break
-            small_bursts[count * _SMALL_BURST_COUNT // limit] += group
-            count += len(group)
-        bursts = [[copies.pop(number) for number in sorted(numbers)] for numbers in small_bursts.values()]
-        return [*bursts, list(copies.values())]
+        """Return the copies of a backlog as one large burst and several small ones, in the order of their writing."""
+        chosen = self._choose_copies()
+        block_ends = self._list_block_ends(list(chosen))
+        size = int(self._count * _SMALL_SHARE / _SMALL_BURST_COUNT)
+        starts = [self._count - number * size for number in range(_SMALL_BURST_COUNT, 0, -1)]
+        cuts = sorted({0, *(choose_cut(block_ends, start, start + size) for start in starts), self._count})
+        copies = list(chosen.values())
+        return [copies[start:end] for start, end in pairwise(cuts)]
 
     def _choose_copies(self) -> dict[CopyNumber, Copy]:
         copies = {
@@ -97,13 +99,12 @@ class BacklogLayout:
             for index, copy in enumerate(round_copies)
         }
         ((crowded, _),) = Counter(copy.record.entry.partition for copy in copies.values()).most_common(1)
-        groups = self._iter_groups()
+        candidates = list(self._iter_groups())
 
         spread: list[CopyNumber] = []
         while len(spread) < self._count * _SPREAD_SHARE:
-            spread += next(groups)
+            spread += candidates.pop()
 
-        candidates = list(groups)
         for number in chain(*candidates):
             copies[number] = self._place(copies[number], crowded)
 
@@ -111,19 +112,37 @@ class BacklogLayout:
             return sum(copies[number].record.entry.partition == crowded for number in group) / len(group)
 
         candidates.sort(key=measure_share, reverse=True)
-        return {number: copies[number] for number in sorted(islice(chain(spread, *candidates), self._count))}
+        whole = list(spread)
+        oversized: list[CopyNumber] = []
+        for group in candidates:
+            (whole if len(whole) + len(group) <= self._count else oversized).extend(group)
+        return {number: copies[number] for number in sorted(islice(chain(whole, oversized), self._count))}
 
     def _iter_groups(self) -> Iterator[list[CopyNumber]]:
-        groups = _find_groups(self._rounds[0])
         for round_index in range(len(self._rounds)):
-            for group in groups:
+            for group in self._groups:
                 yield [CopyNumber(round_index, index) for index in group]
+
+    def _list_block_ends(self, numbers: Sequence[CopyNumber]) -> list[int]:
+        """Return the lengths of the prefixes of these copies that divide no group."""
+        leaders = {index: group[0] for group in self._groups for index in group}
+        names = [(round_index, leaders[index]) for round_index, index in numbers]
+        ends = {name: end for end, name in enumerate(names, start=1)}
+        return [end for end, open_end in enumerate(accumulate(map(ends.__getitem__, names), max), 1) if end == open_end]
 
     def _place(self, copy: Copy, partition: int) -> Copy:
         """Return the copy in the partition of its key, or in ``partition`` if its key does not decide that."""
         topic, entry = copy.record
         index = choose_slot(entry.key, partition, self._settings) % self._partition_counts[topic]
         return copy._replace(record=copy.record._replace(entry=entry._replace(partition=index)))
+
+
+def choose_cut(block_ends: Sequence[int], earliest: int, latest: int) -> int:
+    """Return where to pause the copies: at the first end of a block in this range, or else at ``earliest``.
+
+    The output of a divided group may have to wait for the rest of that group, but a block can be too long to finish.
+    """
+    return next((end for end in block_ends if earliest <= end <= latest), earliest)
 
 
 def _count_candidates(inputs: Sequence[Input], id_paths: Collection[FragmentPath], needed: int, wanted: int) -> int:

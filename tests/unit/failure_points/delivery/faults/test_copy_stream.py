@@ -14,6 +14,7 @@ class Writer:
     def __init__(self):
         self.copies = []
         self.stored_count = 0
+        self.filtered = ()
 
     @property
     def lag(self):
@@ -24,12 +25,18 @@ class Writer:
 
     async def wait_until_stored(self):
         self.stored_count = len(self.copies)
+        return False
+
+    def has_output(self, copy):
+        return copy.record.entry.text not in self.filtered
 
 
-def build_stream(count=300, group_size=1):
+def build_stream(count=300, block_size=1, step_count=1):
     records = [Input("orders", Entry(str(number), partition=number % 3)) for number in range(count)]
+    copies = [Copy(record, record) for record in records]
+    blocks = [copies[start : start + block_size] for start in range(0, count, block_size)]
     writer = Writer()
-    return writer, CopyStream(writer, [[Copy(record, record)] * group_size for record in records])
+    return writer, CopyStream(writer, blocks, step_count)
 
 
 @pytest.mark.parametrize(("stored_count", "written_count"), [(0, 64), (25, 85), (60, 120)])
@@ -54,18 +61,25 @@ async def test_flow_pauses_while_the_service_lags(autojump_clock):
     assert (paused_count, len(writer.copies)) == (60, 100)
 
 
-async def test_each_partition_gets_a_last_copy_even_if_the_others_have_run_out():
-    writer, stream = build_stream(count=10)
+@pytest.mark.parametrize(("filtered", "count"), [((), 23), (("21", "24"), 28)])
+async def test_each_partition_gets_a_last_copy_with_an_output_and_the_order_is_kept(filtered, count):
+    writer, stream = build_stream(count=30)
+    writer.filtered = filtered
     await stream.keep_lag()
 
     await stream.catch_up()
 
-    assert [copy.record.entry.partition for copy in writer.copies[7:]] == [0, 1, 2]
+    assert [int(copy.record.entry.text) for copy in writer.copies] == list(range(count))
 
 
-async def test_group_is_written_whole():
-    writer, stream = build_stream(group_size=7)
+@pytest.mark.parametrize(("block_size", "counts"), [(20, [4, 20, 24, 40]), (300, [4, 7, 11, 300])])
+async def test_step_ends_with_a_whole_block_if_its_share_allows_and_the_last_one_always_does(block_size, counts):
+    writer, stream = build_stream(block_size=block_size, step_count=2)
+    written_counts = []
+    for _ in range(2):
+        await stream.write(4)
+        written_counts.append(len(writer.copies))
+        await stream.catch_up()
+        written_counts.append(len(writer.copies))
 
-    await stream.write(1)
-
-    assert len(writer.copies) == 7
+    assert written_counts == counts

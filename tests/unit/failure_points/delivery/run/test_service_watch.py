@@ -265,6 +265,21 @@ async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for
         assert (await wait(2)).reason is StopReason.STALLED
 
 
+async def test_service_without_commits_gets_time_to_repeat_its_input_in_a_churn(tmp_path, autojump_clock):
+    run = SimulatedRun(tmp_path, quiet_time=QUIET_S)
+    async with watch_service(run) as wait:
+        await wait(6)
+        run.write("abc")
+        assert await wait(100)
+    await add_backlog(run, "defghi")
+
+    with run.state.recovery.follow_step("a join", copy_count=0):
+        async with watch_service(run) as wait:
+            # The timeout is 90 s, and each of the nine inputs takes 2 s.
+            assert await wait(107) is None
+            assert (await wait(2)).reason is StopReason.STALLED
+
+
 async def test_backlog_that_is_committed_without_its_output_is_no_stall(run, autojump_clock):
     await learn_pace(run)
     await add_backlog(run, "defg")

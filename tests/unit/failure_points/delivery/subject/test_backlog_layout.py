@@ -71,7 +71,7 @@ def test_one_partition_gets_more_than_1000_copies_and_each_gets_some(orders, par
     bursts = build_layout(build_inputs(orders, settings, partition_count), settings, partition_count).choose_bursts()
 
     copies = [copy for burst in bursts for copy in burst]
-    sizes = count_by_partition(bursts[-1])
+    sizes = count_by_partition(bursts[0])
     assert len(copies) == len({read_field(copy.record) for copy in copies}) == 1500
     assert (max(sizes.values()) > 1000, len(count_by_partition(copies))) == (True, partition_count)
 
@@ -79,14 +79,24 @@ def test_one_partition_gets_more_than_1000_copies_and_each_gets_some(orders, par
 def test_backlog_has_six_small_bursts_beside_the_large_one():
     bursts = build_layout(build_inputs(list_orders(), UNKEYED), UNKEYED).choose_bursts()
 
-    assert list(map(len, bursts)) == [50] * 6 + [1200]
+    assert list(map(len, bursts)) == [1200] + [50] * 6
 
 
 @ANY_SETTINGS
-def test_churn_gets_only_whole_groups_within_its_limit(settings):
-    groups = build_layout(build_inputs(list_orders(21, key_count=3), settings), settings).choose_groups()
+def test_churn_gets_only_whole_groups_with_ascending_ids(settings):
+    inputs = build_inputs(list_orders(21, key_count=3), settings, partition_count=1)
 
-    assert (len(groups), set(map(len, groups))) == (1500 // 7, {7})
+    blocks = build_layout(inputs, settings, partition_count=1).choose_blocks()
+
+    ids = [read_field(copy.record) for block in blocks for copy in block]
+    assert (list(map(len, blocks)), ids) == ([21] * 71 + [7], sorted(ids))
+
+
+def test_bursts_of_a_backlog_divide_no_group():
+    bursts = build_layout(build_inputs(list_orders(key_count=4), KEYED), KEYED).choose_bursts()
+
+    keys = [{copy.record.entry.key for copy in burst} for burst in bursts]
+    assert (len(bursts) > 3, sum(map(len, keys))) == (True, len(set().union(*keys)))
 
 
 def test_copy_of_keyed_input_is_in_the_partition_of_its_key():

@@ -64,7 +64,7 @@ class Backlog(Copies):
         return self._build_layout(run).choose_bursts()
 
     async def _deliver(self, writer: CopyWriter, portions: Sequence[Sequence[Copy]], nursery: trio.Nursery) -> None:
-        *small_bursts, large_burst = portions
+        large_burst, *small_bursts = portions
         await self._write_large_burst(writer, large_burst)
         for burst in small_bursts:
             # A service that is done without some copies, such as those of an incomplete batch, costs a long wait each

@@ -38,6 +38,7 @@ _DELAY_S = 0.5
 _MOVE_PAUSES_S = (0.5, 0.5, 0.5, 0.5, 1.0, 2.0, 3.0, 4.0)
 """The pause before each move. The pauses grow, so that the moves hit both early and late stages of a recovery."""
 _MOVE_COUNT = len(_MOVE_PAUSES_S)
+_MOVES = f"moves the leaders of the input {_MOVE_COUNT} times"
 _LEAD_S = 0.5
 """How long copies arrive before a rebalance, so that the rebalance meets work in progress."""
 _ROUND_COUNT = 4
@@ -51,23 +52,20 @@ class _Churn(Copies):
     """A situation with several steps. The service must catch up after each, since a later fault could heal a hang."""
 
     def _choose(self, run: RunContext) -> Sequence[Sequence[Copy]]:
-        return self._build_layout(run).choose_groups()
+        return self._build_layout(run).choose_blocks()
 
     @asynccontextmanager
-    async def _take_step(
-        self, writer: CopyWriter, groups: Sequence[Sequence[Copy]], step: str
-    ) -> AsyncIterator[CopyStream]:
-        """Run the block as one step with these copies, and then wait until the service has caught up.
+    async def _take_step(self, stream: CopyStream, step: str) -> AsyncIterator[None]:
+        """Run the block as one step, and then wait until the service has caught up.
 
         ``step`` names the step in the report, after the word "after".
         """
-        if not groups:
-            raise NotMetError("too many records of --input share a key or an id")
-        state = writer.run.state
-        stream = CopyStream(writer, groups)
-        with state.recovery.follow_step(step, copy_count=len(writer.run.feed.originals)):
-            with state.keep_waiting():
-                yield stream
+        if stream.has_lost_copies:
+            raise NotMetError("the later steps were left out, since committed copies were missing")
+        run = stream.writer.run
+        with run.state.recovery.follow_step(step, copy_count=len(run.feed.originals)):
+            with run.state.keep_waiting():
+                yield
             await stream.catch_up()
 
     def _begin_fault(self, run: RunContext, action: str) -> None:
@@ -85,7 +83,7 @@ class _Churn(Copies):
                 errors.append(str(error))
 
         async with run.state.change_cluster(), trio.open_nursery() as nursery:
-            self._begin_fault(run, "moves the leaders of the input")
+            run.state.recovery.begin_fault()
             for partition in _list_replicated_partitions(run):
                 nursery.start_soon(move, *partition)
         if errors:
@@ -113,8 +111,9 @@ class LeaderChurn(_Churn):
 
     async def _deliver(self, writer: CopyWriter, portions: Sequence[Sequence[Copy]], nursery: trio.Nursery) -> None:
         run = writer.run
-        async with self._take_step(writer, portions, "the moves of the leaders") as stream:
-            self._begin_fault(run, f"delays each request by {_DELAY_S:g} s, and keeps writing copies of the input")
+        stream = CopyStream(writer, portions, step_count=1)
+        async with self._take_step(stream, "the moves of the leaders"):
+            self._begin_fault(run, f"delays each request by {_DELAY_S:g} s, writes copies, and {_MOVES}")
             with delay_requests(run, _DELAY_S):
                 # An idle service would take the first partition's copies before the others arrive. A busy one finds
                 # several partitions waiting, as a service that lags in production does.
@@ -163,23 +162,22 @@ class GroupChurn(_Churn):
         return Handover.describe_untried(baseline) if lacks_option else super().describe_untried(baseline)
 
     async def _deliver(self, writer: CopyWriter, portions: Sequence[Sequence[Copy]], nursery: trio.Nursery) -> None:
-        step_size = len(portions) // (2 * _ROUND_COUNT)
-        shares = (portions[index * step_size : (index + 1) * step_size] for index in range(2 * _ROUND_COUNT))
+        stream = CopyStream(writer, portions, step_count=2 * _ROUND_COUNT)
         run = writer.run
         for number in range(1, _ROUND_COUNT + 1):
             has_moves = number == _ROUND_WITH_MOVES and bool(_list_replicated_partitions(run))
             subject = f"{number} of the second instance" + (", during which the leaders moved" if has_moves else "")
 
-            async with self._take_step(writer, next(shares), f"join {subject}") as stream:
+            async with self._take_step(stream, f"join {subject}"):
                 async with hold_second_join(run, nursery) as join, self._surround(run, stream, has_moves=has_moves):
-                    self._begin_fault(run, "lets the second instance join, and keeps writing copies of the input")
+                    self._begin_fault(run, f"lets the second instance join while copies arrive (join {number})")
                     join.remove()
                     await wait_for_assignment(run)
                 await resolve_second_transactions(run, nursery)
 
-            async with self._take_step(writer, next(shares), f"departure {subject}") as stream:
+            async with self._take_step(stream, f"departure {subject}"):
                 async with self._surround(run, stream, has_moves=has_moves):
-                    self._begin_fault(run, "sends SIGTERM to the second instance, and keeps writing copies")
+                    self._begin_fault(run, f"sends SIGTERM to the second instance (departure {number})")
                     await run.state.second.stop()
                 await resolve_second_transactions(run, nursery)
                 await run.state.second.stop()
@@ -189,6 +187,7 @@ class GroupChurn(_Churn):
         """Write copies before, during and after the block. With ``has_moves``, the leaders move meanwhile."""
 
         async def move_leaders() -> None:
+            run.state.record_intervention(_MOVES, is_marked=True)
             for _ in range(_MOVE_COUNT):
                 await self._move_leaders(run)
                 await trio.sleep(_MOVE_PAUSES_S[0])

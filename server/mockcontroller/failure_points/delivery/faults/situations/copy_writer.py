@@ -39,11 +39,20 @@ class CopyWriter:
         """Append copies to the input."""
         await self.run.write_copies(copies)
 
-    async def wait_until_stored(self) -> None:
-        """Wait until the service has stored the copies so far, or is done without them. Commits are not awaited."""
+    def has_output(self, copy: Copy) -> bool:
+        """Return whether a copy must reach an output, unlike one that the service filters out."""
+        return any(self._receipts.iter_ids(copy))
+
+    async def wait_until_stored(self) -> bool:
+        """Wait until the service has stored the copies so far, or is done without them. Commits are not awaited.
+
+        Returns whether the service has committed further copies without storing them.
+        """
+        progress: Progress | None = None
 
         async def wait_until_done() -> None:
-            await self.run.state.staging.wait_for(Progress.DONE)
+            nonlocal progress
+            progress = await self.run.state.staging.wait_for(Progress.DONE)
             nursery.cancel_scope.cancel()
 
         async with trio.open_nursery() as nursery:
@@ -51,4 +60,6 @@ class CopyWriter:
             while self.lag:  # noqa: ASYNC110 - no single event tells that
                 await trio.sleep(POLL_S)
             nursery.cancel_scope.cancel()
+        has_passed_copies = progress is Progress.COMMITTED and self.lag > 0 and not self.holds_output
         self.excused_count = self._receipts.missing_count
+        return has_passed_copies

@@ -80,6 +80,8 @@ class Status(NamedTuple):
     """Whether a situation still has steps to take, such as writing more parts of the input."""
     must_catch_up: bool = False
     """Whether the service must finish the copies so far, before the situation takes its next step."""
+    is_recovering: bool = False
+    """Whether a step of a churn has begun, and the service has not caught up since."""
     may_reject_input: bool = False
     """Whether the input has bad records, or copies of records that the service is not yet known to accept."""
     missing_id_count: int = 0
@@ -185,7 +187,11 @@ class Pace:
         """Return the reason to stop the service now, or ``None`` if the service should keep running."""
         timeout = self._choose_timeout(status)
         if self._owes_copies(status):
-            return StopReason.STALLED if status.stuck_s > max(timeout, self._estimate_poll_s(status)) else None
+            # After each rebalance, a service without commits repeats all its input before it stores a new id.
+            repeated_count = status.input_count if status.is_recovering and self._topics_without_offsets else 0
+            limit_s = max(timeout, self._estimate_work_s(status, status.missing_id_count))
+            limit_s += self._estimate_work_s(status, repeated_count)
+            return StopReason.STALLED if status.stuck_s > limit_s else None
         if self.is_caught_up(status):
             if self.compute_remaining_quiet_s(status) <= 0:
                 return StopReason.COMMITTED if self._has_offsets(status) else StopReason.QUIET
@@ -219,16 +225,15 @@ class Pace:
         has_committed_topic = any(backlog.is_committed for backlog in status.backlog.values())
         return bool(self._list_uncommitted(status)) or not has_committed_topic
 
-    def _estimate_poll_s(self, status: Status) -> float:
-        """Return how long the service may work silently, if a single poll has returned all the missing copies.
+    def _estimate_work_s(self, status: Status, record_count: int) -> float:
+        """Return how long the service may work silently on that many records, as when a single poll returns them all.
 
-        The estimate scales the baseline's longest wait for output by the number of missing copies. It is 0 if the
-        timeout must not be extended.
+        The estimate scales the baseline's longest wait for output. It is 0 if the timeout must not be extended.
         """
         # The runner cannot tell a wait for a timer from work, so it does not extend a timeout that the user has chosen.
         if status.may_reject_input or self._settings.timeout != DEFAULT_TIMEOUT_S:
             return 0.0
-        seconds = self._longest_output_wait_s * status.missing_id_count / max(self._input_count, 1)
+        seconds = self._longest_output_wait_s * record_count / max(self._input_count, 1)
         return min(seconds, _MAX_POLL_INTERVAL_S)
 
     def _choose_timeout(self, status: Status) -> float:

@@ -198,7 +198,7 @@ class ServiceWatch:
         if reason is StopReason.UNCOMMITTED and is_undisturbed and has_usual_input:
             self._pace.waits_for_batches = True
         if reason is not None:
-            self._state.staging.report(Progress.DONE)
+            self._state.staging.report(Progress.COMMITTED if reason is StopReason.COMMITTED else Progress.DONE)
         elif self._run.has_work() and self._pace.has_taken_input(status):
             self._state.staging.report(Progress.TAKEN)
 
@@ -252,6 +252,7 @@ class ServiceWatch:
             is_staged=run.arrival.is_staged,
             expects_input=self._state.staging.is_active,
             must_catch_up=run.arrival.must_catch_up,
+            is_recovering=self._state.recovery.is_pending,
             has_polled=self._activity.poll_count > 0,
             may_reject_input=run.arrival.has_bad_records or run.arrival.may_reject_copies,
             missing_id_count=0 if receipts is None else receipts.missing_count,
