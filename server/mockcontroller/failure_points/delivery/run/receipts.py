@@ -47,6 +47,10 @@ class Receipts:
         """The number of missing ids in the output that lacks the most."""
         return max(map(len, self._missing_ids.values()), default=0)
 
+    def list_missing(self) -> dict[str, frozenset[str]]:
+        """Return the ids that each output lacks now."""
+        return {source: frozenset(ids) for source, ids in self._missing_ids.items()}
+
     def expect(self, copies: Sequence[Copy]) -> None:
         """Add the ids of these copies to the expected ids of each output that their originals reach in the baseline."""
         if not self._has_copies:

@@ -10,7 +10,7 @@ backlog needs, and the groups whose keys belong to the crowded partition are pre
 
 from __future__ import annotations
 
-from bisect import bisect_right
+from bisect import bisect_left, bisect_right
 from collections import Counter
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from itertools import accumulate, chain, islice, pairwise
@@ -46,6 +46,7 @@ class BacklogLayout:
     """The copies of one backlog, each with its partition. The constructor raises `CopyError`.
 
     ``count`` is the size of the backlog. ``partition_counts`` has the number of partitions in each topic of ``inputs``.
+    ``has_spares`` makes the further copies that `choose_bursts` needs. `choose_blocks` needs a layout without them.
     """
 
     def __init__(
@@ -55,11 +56,13 @@ class BacklogLayout:
         count: int,
         partition_counts: Mapping[str, int],
         settings: DeliverySettings,
+        *,
+        has_spares: bool = True,
     ) -> None:
         self._count = count
         self._partition_counts = partition_counts
         self._settings = settings
-        factor = max(partition_counts.values()) if settings.has_keyed_input else 1
+        factor = max(partition_counts.values()) if has_spares and settings.has_keyed_input else 1
         candidate_count = _count_candidates(inputs, id_paths, count, min(count * factor, _MAX_CANDIDATES))
         self._rounds = [
             [self._place(copy, copy.original.entry.partition) for copy in copies]
@@ -83,12 +86,15 @@ class BacklogLayout:
         return [copies[start:end] for start, end in pairwise([0, *self._list_block_ends(numbers)])]
 
     def choose_bursts(self) -> list[list[Copy]]:
-        """Return the copies of a backlog as one large burst and several small ones, in the order of their writing."""
+        """Return the copies of a backlog as one large burst and several small ones, in the order of their writing.
+
+        No burst divides a group, so long groups leave fewer small bursts.
+        """
         chosen = self._choose_copies()
         block_ends = self._list_block_ends(list(chosen))
         size = int(self._count * _SMALL_SHARE / _SMALL_BURST_COUNT)
         starts = [self._count - number * size for number in range(_SMALL_BURST_COUNT, 0, -1)]
-        cuts = sorted({0, *(choose_cut(block_ends, start, start + size) for start in starts), self._count})
+        cuts = sorted({0, *(block_ends[bisect_left(block_ends, start)] for start in starts), self._count})
         copies = list(chosen.values())
         return [copies[start:end] for start, end in pairwise(cuts)]
 
@@ -135,14 +141,6 @@ class BacklogLayout:
         topic, entry = copy.record
         index = choose_slot(entry.key, partition, self._settings) % self._partition_counts[topic]
         return copy._replace(record=copy.record._replace(entry=entry._replace(partition=index)))
-
-
-def choose_cut(block_ends: Sequence[int], earliest: int, latest: int) -> int:
-    """Return where to pause the copies: at the first end of a block in this range, or else at ``earliest``.
-
-    The output of a divided group may have to wait for the rest of that group, but a block can be too long to finish.
-    """
-    return next((end for end in block_ends if earliest <= end <= latest), earliest)
 
 
 def _count_candidates(inputs: Sequence[Input], id_paths: Collection[FragmentPath], needed: int, wanted: int) -> int:

@@ -2,7 +2,8 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.copies import TracedOutput
+from mockcontroller.failure_points.delivery.faults.situations.copy_writer import CopyWriter
+from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
 from mockcontroller.failure_points.delivery.model.fragments import VALUE
 from mockcontroller.failure_points.delivery.model.ledger import Input
 from mockcontroller.failure_points.delivery.model.links import Link
@@ -47,6 +48,19 @@ async def test_output_of_an_earlier_run_does_not_count(run):
     run.write("c")
 
     assert await count_missing(run) == 2
+
+
+async def test_late_output_of_an_earlier_step_does_not_count_for_the_newest_copies(run):
+    receipts = follow_ids(run)
+    run.write("a")
+    await count_missing(run)
+    writer = CopyWriter(run.context, receipts)
+    original, record = (Input(INPUT, entry) for entry in build_entries("ad"))
+    receipts.expect([Copy(record, original)])
+
+    run.write("bc")
+
+    assert (await count_missing(run), writer.lag) == (1, 1)
 
 
 async def test_exit_is_free_only_after_new_output_or_a_new_fault(run):

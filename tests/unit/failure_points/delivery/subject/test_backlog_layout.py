@@ -35,9 +35,9 @@ def list_orders(count=20, key_count=20):
     return [(b"customer-%d" % (number % key_count), {"id": f"A{7001 + number}"}) for number in range(count)]
 
 
-def build_layout(inputs, settings, partition_count=2, count=1500, path=ID):
+def build_layout(inputs, settings, partition_count=2, count=1500, path=ID, **options):
     partition_counts = {record.topic: partition_count for record in inputs}
-    return BacklogLayout(inputs, [path], count, partition_counts, settings)
+    return BacklogLayout(inputs, [path], count, partition_counts, settings, **options)
 
 
 def choose_copies(*arguments, **options):
@@ -86,10 +86,20 @@ def test_backlog_has_six_small_bursts_beside_the_large_one():
 def test_churn_gets_only_whole_groups_with_ascending_ids(settings):
     inputs = build_inputs(list_orders(21, key_count=3), settings, partition_count=1)
 
-    blocks = build_layout(inputs, settings, partition_count=1).choose_blocks()
+    blocks = build_layout(inputs, settings, partition_count=1, has_spares=False).choose_blocks()
 
     ids = [read_field(copy.record) for block in blocks for copy in block]
     assert (list(map(len, blocks)), ids) == ([21] * 71 + [7], sorted(ids))
+
+
+@pytest.mark.parametrize(("count", "key_count"), [(1600, 1), (5000, 3)])
+def test_long_input_with_few_keys_gets_all_its_copies(count, key_count):
+    inputs = build_inputs(list_orders(count, key_count), KEYED)
+
+    blocks = build_layout(inputs, KEYED, has_spares=False).choose_blocks()
+    large_burst, *_ = build_layout(inputs, KEYED).choose_bursts()
+
+    assert (sum(map(len, blocks)), len(large_burst)) == (1500, 1500)
 
 
 def test_bursts_of_a_backlog_divide_no_group():

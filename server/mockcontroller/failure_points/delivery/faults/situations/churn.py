@@ -52,7 +52,7 @@ class _Churn(Copies):
     """A situation with several steps. The service must catch up after each, since a later fault could heal a hang."""
 
     def _choose(self, run: RunContext) -> Sequence[Sequence[Copy]]:
-        return self._build_layout(run).choose_blocks()
+        return self._build_layout(run, has_spares=False).choose_blocks()
 
     @asynccontextmanager
     async def _take_step(self, stream: CopyStream, step: str) -> AsyncIterator[None]:

@@ -74,13 +74,14 @@ class Copies(Situation):
         """Carry out the steps of the situation, once the service has processed its usual input."""
         raise NotImplementedError
 
-    def _build_layout(self, run: RunContext) -> BacklogLayout:
+    def _build_layout(self, run: RunContext, *, has_spares: bool = True) -> BacklogLayout:
         assert run.reference is not None
         inputs = _list_work(run.reference, run.work_topics)
         topics = {record.topic for record in inputs}
         counts = {topic: len(run.client.get_topic(run.workspace.expand(topic)).partitions) for topic in topics}
         id_paths = _list_id_paths(run.traced_outputs)
-        return BacklogLayout(inputs, id_paths, self.record_count, counts, run.application.settings)
+        settings = run.application.settings
+        return BacklogLayout(inputs, id_paths, self.record_count, counts, settings, has_spares=has_spares)
 
     @classmethod
     def inject_at(cls, fault: str, request: BaselineRequest) -> Iterator[Self]:

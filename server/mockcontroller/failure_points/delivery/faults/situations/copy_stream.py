@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 import trio
 
 from kafkaproto.event_loops import unwrap_exception_group
-from mockcontroller.failure_points.delivery.subject.backlog_layout import choose_cut
 
 if TYPE_CHECKING:
     from mockcontroller.failure_points.delivery.faults.situations.copy_writer import CopyWriter
@@ -82,8 +81,10 @@ class CopyStream:
         for end, copy in enumerate(self._copies[self._position : step_end], start=self._position + 1):
             if self.writer.has_output(copy):
                 ends.setdefault((copy.record.topic, copy.record.entry.partition), end)
-        # The last step may use all copies, so it always ends with a whole block.
-        await self._write_until(choose_cut(self._block_ends, max(ends.values(), default=step_end), step_end))
+        earliest = max(ends.values(), default=step_end)
+        # The output of a divided block may wait for the rest of that block, but a block can be longer than a step. The
+        # last step may use all copies, so it always ends with a whole block.
+        await self._write_until(next((end for end in self._block_ends if earliest <= end <= step_end), earliest))
         has_passed_copies = await self.writer.wait_until_stored()
         self.has_lost_copies = has_passed_copies and self._position in self._block_ends
         self._step_start = self._position

@@ -21,9 +21,13 @@ class CopyWriter:
 
     def __init__(self, run: RunContext, receipts: Receipts) -> None:
         self.run = run
-        self.excused_count = receipts.missing_count
-        """The number of ids that were missing when the service was last done, for example in an incomplete batch."""
         self._receipts = receipts
+        self._excused_ids = receipts.list_missing()
+
+    @property
+    def excused_count(self) -> int:
+        """The number of ids that were missing when the service was last done, for example in an incomplete batch."""
+        return max(map(len, self._excused_ids.values()), default=0)
 
     @property
     def holds_output(self) -> bool:
@@ -32,8 +36,9 @@ class CopyWriter:
 
     @property
     def lag(self) -> int:
-        """The number of ids that the service has yet to store."""
-        return max(self._receipts.missing_count - self.excused_count, 0)
+        """The number of ids that the service has yet to store, without the excused ones."""
+        missing = self._receipts.list_missing()
+        return max((len(ids - self._excused_ids[source]) for source, ids in missing.items()), default=0)
 
     async def write(self, copies: Sequence[Copy]) -> None:
         """Append copies to the input."""
@@ -61,5 +66,5 @@ class CopyWriter:
                 await trio.sleep(POLL_S)
             nursery.cancel_scope.cancel()
         has_passed_copies = progress is Progress.COMMITTED and self.lag > 0 and not self.holds_output
-        self.excused_count = self._receipts.missing_count
+        self._excused_ids = self._receipts.list_missing()
         return has_passed_copies
