@@ -4,10 +4,10 @@ FROM docker.io/library/python:3.13 AS build
 WORKDIR /src
 COPY LICENSE NOTICE README.md pyproject.toml ./
 COPY kafkaproto kafkaproto
-COPY kafkaupgrade kafkaupgrade
 COPY schemas schemas
 COPY scripts scripts
 COPY server server
+COPY tools tools
 RUN python -m venv --without-pip /opt/kafkaproto && pip --python /opt/kafkaproto/bin/python install ".[control]"
 
 FROM docker.io/library/python:3.13-slim

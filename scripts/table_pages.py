@@ -7,13 +7,13 @@ from collections.abc import Mapping
 from itertools import groupby
 from pathlib import Path
 
+from everyfault.application.verdict import rules as record_rules
 from kafkaproto import client
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.protocol.releases import known_metadata_versions
 from kafkaupgrade.checks.patches import PATCH_DEFECTS
 from kafkaupgrade.checks.rule_sets import list_all_rules
 from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS
-from mockcontroller.failure_points.delivery.verdict import rules as record_rules
 from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.scenario import list_scenarios
 from scripts.pages import REFERENCE, render_table, replace_generated_part

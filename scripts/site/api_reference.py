@@ -29,7 +29,6 @@ SECTIONS = (
         "Faults of a mock", "mockcontroller.embedded.handle", ["MockFault", "AsyncMockFault", "FaultNotTriggeredError"]
     ),
     Section("Received requests", "mockcontroller.exchange.received", ["ReceivedRequest"]),
-    Section("The report of every_fault", "mockcontroller.failure_points.report", ["Report", "Result"]),
     Section(
         "pytest fixtures",
         "mockcontroller.testing.plugin",
@@ -43,7 +42,7 @@ SECTIONS = (
             "real_controller",
         ],
     ),
-    Section("The every_fault fixture", "mockcontroller.failure_points.plugin", ["every_fault"]),
+    Section("The every_fault fixture", "everyfault.plugin", ["every_fault"]),
     Section("Kafka's own tools", "mockcontroller.real_kafka.tools", ["KafkaTools", "Completed", "KafkaUnavailable"]),
     Section("Real nodes", "mockcontroller.real_kafka.quorum_member", ["JoiningNode"]),
     Section("Errors of a cluster", "mockcontroller.node.cluster", ["ClusterStateError", "RealBrokerError"]),

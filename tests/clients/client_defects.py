@@ -14,7 +14,7 @@ from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.cases.points import NO_FAULT
+from everyfault.cases.points import NO_FAULT
 from tests.clients.applications import FRANZ_GO, SARAMA, Application, Library, install_applications
 from tests.clients.delivery import run_every_fault
 from tests.clients.delivery_page import format_case

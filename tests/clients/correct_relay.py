@@ -15,8 +15,8 @@ from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager, nullcontext
 from typing import NamedTuple
 
+from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from scripts.long_forms.parts import run_part
 from tests.clients.relay_defects import (
     INSTANCE_DEFECTS,

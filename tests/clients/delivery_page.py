@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
+from everyfault.application.faults.rejected_write import RejectedWrite
 from scripts.pages import render_table
 from tests.clients.applications import APPLICATIONS, Application
 from tests.clients.risks import format_failing_risks

@@ -6,8 +6,8 @@ import sys
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.cases.risks import RiskCode
+from everyfault.cases.outcomes import Outcome
+from everyfault.cases.risks import RiskCode
 from tests.clients.installation import DRIVERS_DIRECTORY
 
 SPEEDS = ("fast", "slow")

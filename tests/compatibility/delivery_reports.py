@@ -3,11 +3,11 @@
 import json
 from typing import Any
 
-from mockcontroller.failure_points.cases.risks import NamedInput, Risk, RiskCode
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
-from mockcontroller.failure_points.report.coverage import Coverage
-from mockcontroller.failure_points.report.results import Report
+from everyfault.application.explain.run_reports import report_run
+from everyfault.cases.risks import NamedInput, Risk, RiskCode
+from everyfault.process.placeholders import OUTPUT_TOPIC
+from everyfault.report.coverage import Coverage
+from everyfault.report.results import Report
 from tests.compatibility.recordings import mask
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_entries, build_run
 

@@ -10,7 +10,7 @@ from importlib import import_module
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-PACKAGES = ("kafkaproto", "kafkaupgrade", "mockcontroller")
+PACKAGES = ("everyfault", "kafkaproto", "kafkaupgrade", "mockcontroller")
 
 
 def list_parameters(value):

@@ -2,7 +2,7 @@
 
 from unittest.mock import Mock
 
-from mockcontroller.failure_points.delivery import trial
+from everyfault.application import trial
 
 
 def spy_on_selection(monkeypatch, select_cases):

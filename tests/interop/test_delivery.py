@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 import mockcontroller
+from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.installation import install_python_packages
 from tests.interop.delivery_commands import (

@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.installation import DRIVERS_DIRECTORY
 from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command

@@ -2,9 +2,9 @@
 
 import pytest
 
+from everyfault.application.faults.rejected_write import RejectedWrite
+from everyfault.application.selection import case_selection
 from mockcontroller import every_fault
-from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedWrite
-from mockcontroller.failure_points.delivery.selection import case_selection
 from tests.interop.delivery_commands import (
     SERVICE_OPTIONS,
     build_command,

@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.application.faults.mock_actions import AbortableError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.delivery.faults.mock_actions import AbortableError
 from tests.interop.delivery_commands import (
     SERVICE_OPTIONS,
     build_command,

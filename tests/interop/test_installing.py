@@ -89,7 +89,7 @@ def test_demo_and_mock_run_in_a_fresh_installation(source: str, environment: dic
 
 def test_installation_of_the_delivery_guide_has_the_command_and_the_client(environment, tmp_path):
     script = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))["installation.sh"]
-    modules = "confluent_kafka, mockcontroller.failure_points.delivery.trial"
+    modules = "confluent_kafka, everyfault.application.trial"
     checks = f"every-fault --help\npython -I -c 'import {modules}'"
 
     assert_script_succeeds(script.replace("~", str(tmp_path)) + checks, environment, cwd=ROOT)

@@ -4,9 +4,9 @@ import socket
 
 import pytest
 
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.cases.outcomes import Outcome
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from tests.clients.relay_defects import INSTANCE_DEFECTS, PLAIN, TRANSACTIONAL, name_case
 from tests.interop.default_cases import spy_on_selection
 from tests.interop.delivery_commands import RETRIED_WRITE, SERVICE_OPTIONS, build_command, find_warning

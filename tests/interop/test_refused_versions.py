@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.interop.delivery_commands import RELAY_ARGUMENTS, build_command
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

@@ -5,10 +5,10 @@
 
 import pytest
 
+from everyfault.application.model.settings import NUMBERED_COUNT
+from everyfault.application.selection.case_selection import select_command_cases
+from everyfault.application.selection.service_cases import select_service_cases
 from mockcontroller import every_fault
-from mockcontroller.failure_points.delivery.model.settings import NUMBERED_COUNT
-from mockcontroller.failure_points.delivery.selection.case_selection import select_command_cases
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
 from tests.interop.default_cases import spy_on_selection
 

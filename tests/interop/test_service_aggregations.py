@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.interop.delivery_commands import RETRIED_WRITE, SERVICE_OPTIONS, build_command, find_warning, list_verdicts
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

@@ -8,10 +8,10 @@ import os
 
 import pytest
 
+from everyfault.cases.fault_specs import DEFAULT_FAULTS
+from everyfault.cases.outcomes import Outcome
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import every_fault, running_cluster
-from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS
-from mockcontroller.failure_points.cases.outcomes import Outcome
 from tests.soak.tool_runner import VIA_BROKER, VIA_CONTROLLER, ToolRunner
 from tests.soak.tool_scenarios import CLUSTER_OPTIONS, SCENARIOS, STALE_ID, UNPATCHED_4_2
 

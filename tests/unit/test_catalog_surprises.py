@@ -4,8 +4,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from mockcontroller.failure_points.cases.risks import Risk, RiskCode
-from mockcontroller.failure_points.report.results import Report
+from everyfault.cases.risks import Risk, RiskCode
+from everyfault.report.results import Report
 from tests.clients import client_defects, correct_relay
 from tests.clients.services.catalog import STREAMS, Service
 from tests.clients.services.runs import Run, list_surprises

@@ -20,8 +20,8 @@ DIFFERENT_ON_WINDOWS = re.compile(r"\b(?:os\.(?:read|write|dup|kill|exec[lv]p?e?
 """Windows has these, so mypy accepts them. But its sockets are not file descriptors, and it has no exec or kill."""
 
 REVIEWED_CALLS = {
-    ("kafkaupgrade/commands/apply_output.py", "os.read"): "reads stdin",
-    ("kafkaupgrade/commands/demo_command.py", "os.execv"): "Windows gets an error instead",
+    ("tools/kafkaupgrade/commands/apply_output.py", "os.read"): "reads stdin",
+    ("tools/kafkaupgrade/commands/demo_command.py", "os.execv"): "Windows gets an error instead",
     ("mockcontroller/command/process.py", "os.read"): "reads stdin",
     ("mockcontroller/command/real_kafka.py", "os.execv"): "Windows runs a subprocess instead",
     ("mockcontroller/listener/response_queue.py", "os.write"): "only under SocketWatch, on Linux",
@@ -32,10 +32,10 @@ REVIEWED_CALLS = {
     ("mockcontroller/real_kafka/process_group.py", "os.kill"): "only on Linux",
     ("mockcontroller/real_kafka/supervised_broker.py", "os.kill"): "only for pause, which Windows rejects",
     (
-        "kafkaupgrade/rollout/processes/process_groups.py",
+        "tools/kafkaupgrade/rollout/processes/process_groups.py",
         "os.kill",
     ): "only under the lock of apply, which Windows refuses",
-    ("kafkaupgrade/rollout/processes/locks.py", "os.write"): "writes a file",
+    ("tools/kafkaupgrade/rollout/processes/locks.py", "os.write"): "writes a file",
     ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
 }
 

@@ -1,1 +1,1 @@
-"""The command-line programs ``mock-controller``, ``mock-broker``, ``real-kafka`` and ``kafka-upgrade``."""
+"""The command-line programs ``mock-controller``, ``mock-broker`` and ``real-kafka``."""

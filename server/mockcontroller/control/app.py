@@ -26,6 +26,7 @@ from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.text_files import TextFileError, decode_text, parse_json
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
+from mockcontroller.control.page_files import PAGE
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 from mockcontroller.node.ports import ListenError, listen_for
@@ -40,9 +41,6 @@ if TYPE_CHECKING:
 
 DESCRIPTION = Path(__file__).with_name("openapi.json")
 """The OpenAPI description, which ``make generate`` writes."""
-
-PAGE = Path(__file__).with_name("page")
-"""The directory of the live page's files."""
 
 _CONTENT_SECURITY_POLICY = (
     "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; frame-ancestors 'none'"

@@ -10,7 +10,7 @@ from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.faults.rejected_write import RejectedBatch, RejectedWrite
+from everyfault.application.faults.rejected_write import RejectedBatch, RejectedWrite
 from tests.clients.applications import CONFLUENT_KAFKA, FRANZ_GO, Library
 from tests.clients.installation import read_pinned_version
 from tests.releases import NEWEST

@@ -4,22 +4,15 @@ from dataclasses import replace
 from itertools import chain
 from random import Random
 
-from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import (
-    Entry,
-    Input,
-    SecondInstanceLog,
-    TopicLog,
-    Write,
-    WriteState,
-)
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, Outputs
-from mockcontroller.failure_points.delivery.run.skips import find_skipped_records
-from mockcontroller.failure_points.process.client_result import ClientResult
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.model.calls import Call, CallLog, Phase
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import Entry, Input, SecondInstanceLog, TopicLog, Write, WriteState
+from everyfault.application.model.sources import ACCEPTED_CALLS, Outputs
+from everyfault.application.run.skips import find_skipped_records
+from everyfault.process.client_result import ClientResult
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.property.delivery.applications import DEAD_LETTERS, find_original
 from tests.property.delivery.simulation import COPIES, NUMBERS, Run
 from tests.unit.failure_points.delivery.runs import TOPIC_ID, build_run, read_requests

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from typing import NamedTuple
 
-from mockcontroller.failure_points.delivery.model.arrival import Arrival
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
+from everyfault.application.model.arrival import Arrival
+from everyfault.application.model.ledger import ServiceStop, StopReason
 from tests.property.delivery.applications import DEAD_LETTERS, INPUT_COUNT, find_original
 from tests.unit.failure_points.delivery.runs import build_attempt
 

@@ -9,13 +9,13 @@ from functools import partial
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.input_index import InputIndex
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.links import find_link
-from mockcontroller.failure_points.delivery.model.output import quote_text
-from mockcontroller.failure_points.delivery.subject.input_copies import copy_inputs
-from mockcontroller.failure_points.delivery.subject.input_parts import add_bad_records, divide_input
-from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
+from everyfault.application.model.input_index import InputIndex
+from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.links import find_link
+from everyfault.application.model.output import quote_text
+from everyfault.application.subject.input_copies import copy_inputs
+from everyfault.application.subject.input_parts import add_bad_records, divide_input
+from everyfault.application.subject.input_records import InputRecord
 from tests.property.delivery.binary_formats import Avro, Protobuf
 
 SEED = 1

@@ -6,13 +6,13 @@ from collections import Counter
 from random import Random
 from typing import NamedTuple
 
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.cases.risks import RiskCode
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS
-from mockcontroller.failure_points.delivery.trial import Trial
-from mockcontroller.failure_points.report.monitor import Monitor
-from mockcontroller.failure_points.report.results import Report
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.model.sources import ACCEPTED_CALLS
+from everyfault.application.trial import Trial
+from everyfault.cases.outcomes import Outcome
+from everyfault.cases.risks import RiskCode
+from everyfault.report.monitor import Monitor
+from everyfault.report.results import Report
 from mockcontroller.node.plan import Plan
 from tests.property.delivery.applications import INPUT_COUNT, Application, find_original
 from tests.property.delivery.runner import API_ADDRESS, SimulatedRunner

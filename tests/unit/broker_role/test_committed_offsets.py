@@ -2,9 +2,9 @@
 
 import pytest
 
+from everyfault.admin.cluster_state import Comparison, capture_state
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running_cluster
-from mockcontroller.failure_points.admin.cluster_state import Comparison, capture_state
 from mockcontroller.real_kafka.process import wait_until
 from tests.differential.steps import View, build_broker_registration, build_heartbeat
 from tests.unit.broker_role.requests import create_assigned_topic, fetch, send

@@ -11,10 +11,9 @@ from xml.etree import ElementTree
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.command.main import main
 from mockcontroller import every_fault
-from mockcontroller.command import every_fault_output
-from mockcontroller.command.every_fault import main
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.unit.command.every_fault_runs import EVERY_FAULT
 
 CLIENT = """
@@ -109,7 +108,7 @@ def test_files_are_written_after_the_terminal_has_closed(tmp_path):
 @pytest.mark.usefixtures("default_hangup")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGHUP])
 def test_signal_during_the_reports_discards_none(number, tmp_path, monkeypatch, capsys):
-    monkeypatch.setattr(every_fault_output, "write_junit", lambda *_, **__: signal.raise_signal(number))
+    monkeypatch.setattr("everyfault.command.output.write_junit", lambda *_, **__: signal.raise_signal(number))
 
     with pytest.raises(SystemExit, match=str(128 + number)):
         main([*RIGHT, "--junit-xml", "r.xml", "--html", "r.html", *build_client()])

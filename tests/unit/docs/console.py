@@ -23,10 +23,10 @@ from pathlib import Path
 from typing import Self
 from unittest import mock
 
+from everyfault.command import main as every_fault
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaupgrade.commands import kafka_upgrade
-from mockcontroller.command import every_fault
 from mockcontroller.command import main as mock_controller
 
 PATH = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])

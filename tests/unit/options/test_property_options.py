@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.application.kafka.cluster_options import add_defaults
 from mockcontroller import running
-from mockcontroller.failure_points.delivery.kafka.cluster_options import add_defaults
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.property_names import APPLIED_OPTIONS
 from tests.unit.broker_role.requests import send

@@ -2,9 +2,9 @@
 
 import pytest
 
+from everyfault.entry_points import mock_options
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.tools.kafka import kafka_cluster
-from mockcontroller.failure_points.every_fault import mock_options
 from mockcontroller.node.plan import Plan
 
 

@@ -9,10 +9,10 @@ import uuid
 import pytest
 import trio
 
+from everyfault.entry_points import aevery_fault
 from kafkaproto.client import AclBinding, AclBindingFilter, AdminClient, ConfigResourceType
 from kafkaproto.messages import MetadataRequest, MetadataResponse
 from mockcontroller import MockController, arunning, arunning_cluster, running
-from mockcontroller.failure_points.every_fault import aevery_fault
 from tests.unit.testing.sample_tests import WITH_ASYNCIO
 
 pytest_plugins = ["pytester"]

@@ -10,13 +10,14 @@ from pathlib import Path
 
 import pytest
 
+from everyfault.command import main as every_fault
 from kafkaproto.native import backend
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller import running
-from mockcontroller.command import every_fault, mock_broker, real_kafka
 from mockcontroller.command import main as mock_controller
+from mockcontroller.command import mock_broker, real_kafka
 
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]

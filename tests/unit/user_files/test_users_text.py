@@ -6,8 +6,8 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mockcontroller.command import every_fault
-from mockcontroller.failure_points.report.redaction import Redactor
+from everyfault.command import main as every_fault
+from everyfault.report.redaction import Redactor
 from tests.unit.user_files.samples import DATA
 
 # Prints a password and its arguments, sends ApiVersions v0, and fails if no response arrives.

@@ -4,12 +4,12 @@ A case is named ``FAULT@API#N``, for the Nth request of that API. ``report.wrong
 A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
 """
 
+from everyfault.cases.broker_apis import TRANSIENT_ERRORS
+from everyfault.cases.fault_specs import DEFAULT_FAULTS, build_cases
+from everyfault.cases.pairs import sample_pairs
+from everyfault.cases.points import BaselineRequest, Point
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.broker_apis import TRANSIENT_ERRORS
-from mockcontroller.failure_points.cases.fault_specs import DEFAULT_FAULTS, build_cases
-from mockcontroller.failure_points.cases.pairs import sample_pairs
-from mockcontroller.failure_points.cases.points import BaselineRequest, Point
 from mockcontroller.options.api_names import api_keys
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset

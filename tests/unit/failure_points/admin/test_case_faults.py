@@ -1,8 +1,8 @@
 """An error of every-fault hits the request that its case names, although other requests cannot carry that error."""
 
+from everyfault.report.results import describe_result
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
-from mockcontroller.failure_points.report.results import describe_result
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, read_metadata
 

@@ -2,18 +2,18 @@
 
 A topic is given as ``NAME[:PARTITIONS]``, and has its only replicas on the node that ``kill`` crashes.
 ``report.wrong`` has the cases for which the client is blamed, and ``result.right`` is true for the others.
-`mockcontroller.failure_points.admin.offline_partitions` states the rules.
+`everyfault.admin.offline_partitions` states the rules.
 """
 
 from xml.etree import ElementTree
 
 import pytest
 
+from everyfault.cases.outcomes import Outcome
+from everyfault.report.junit import write_junit
+from everyfault.report.page import write_page
 from kafkaproto.constants import ConfigResourceType
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.report.junit import write_junit
-from mockcontroller.failure_points.report.page import write_page
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (
     BROKER_OPTIONS,

@@ -14,18 +14,18 @@ import pytest
 import trio
 import trio.testing
 
+from everyfault.admin.settings import AdminSettings
+from everyfault.cases.outcomes import Outcome
+from everyfault.entry_points import mock_options
+from everyfault.modes import run_trial
+from everyfault.process.client_under_test import Function
+from everyfault.report.monitor import Monitor
+from everyfault.report.results import Report
 from kafkaproto.client import AdminClient, ClientConfig, blocking
 from kafkaproto.client.errors import ClientError
 from kafkaproto.messages import AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse
 from kafkaproto.messages.alter_user_scram_credentials_request import ScramCredentialUpsertion
 from mockcontroller import AsyncMockCluster, MockCluster, aevery_fault, every_fault
-from mockcontroller.failure_points.admin.settings import AdminSettings
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.every_fault import mock_options
-from mockcontroller.failure_points.modes import run_trial
-from mockcontroller.failure_points.process.client_under_test import Function
-from mockcontroller.failure_points.report.monitor import Monitor
-from mockcontroller.failure_points.report.results import Report
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister, unregister_first
 
 NO_RETRIES = ClientConfig(retries=0)

@@ -11,9 +11,9 @@ from contextlib import suppress
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.cases.outcomes import Outcome
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.cases.outcomes import Outcome
 from tests.unit.broker_role.requests import send
 from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, list_offset, read_metadata

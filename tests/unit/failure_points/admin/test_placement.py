@@ -3,9 +3,9 @@
 every-fault runs the nodes 3000 to 3002. Node 3000 leads, so it is the one that ``kill`` crashes.
 """
 
+from everyfault.cases.outcomes import Outcome
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.outcomes import Outcome
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (
     BROKER_OPTIONS,

@@ -9,9 +9,9 @@ import pytest
 import trio
 import trio.testing
 
+from everyfault.cases.errors import BaselineFailedError
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import AsyncMockCluster, aevery_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 
 

@@ -2,14 +2,14 @@
 
 import pytest
 
+from everyfault import modes
+from everyfault.admin import cluster_state
+from everyfault.command import main as every_fault
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.messages import RegisterBrokerRecord
 from kafkaproto.messages.register_broker_record import BrokerEndpoint
 from mockcontroller import aevery_fault, arunning_cluster
-from mockcontroller.command import every_fault
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.failure_points import modes
-from mockcontroller.failure_points.admin import cluster_state
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 
 NODES = "1=4.4,2=4.4,3=4.4"

@@ -6,9 +6,9 @@ A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
 from tests.unit.broker_role.requests import send
 from tests.unit.command.every_fault_runs import UNREGISTER_COMMAND, run_every_fault
 from tests.unit.failure_points.broker_clients import BROKER_OPTIONS, get_server, read_metadata

@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
+from everyfault.admin.stale_cases import build_advisory_cases, warn_of_late_reads
+from everyfault.cases.outcomes import Outcome
+from everyfault.cases.points import BaselineRequest, Point
+from everyfault.report.junit import write_junit
+from everyfault.report.results import Result
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
-from mockcontroller.failure_points.admin.stale_cases import build_advisory_cases, warn_of_late_reads
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.cases.points import BaselineRequest, Point
-from mockcontroller.failure_points.report.junit import write_junit
-from mockcontroller.failure_points.report.results import Result
 
 pytest_plugins = ["pytester"]
 

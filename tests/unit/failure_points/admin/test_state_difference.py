@@ -2,9 +2,9 @@
 
 import pytest
 
+from everyfault.admin.cluster_state import capture_state
 from kafkaproto import messages
 from mockcontroller import arunning
-from mockcontroller.failure_points.admin.cluster_state import capture_state
 from tests.large_cluster import PARTITIONS_PER_TOPIC, write_cluster
 from tests.unit.controller.harness import Peer
 

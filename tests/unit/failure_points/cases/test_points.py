@@ -5,9 +5,9 @@ A request's ``refusal`` is the error that a follower returns for it. It replaces
 
 import pytest
 
-from mockcontroller.failure_points.cases.fault_specs import build_cases
-from mockcontroller.failure_points.cases.pairs import sample_pairs
-from mockcontroller.failure_points.cases.points import BaselineRequest, Point, format_case
+from everyfault.cases.fault_specs import build_cases
+from everyfault.cases.pairs import sample_pairs
+from everyfault.cases.points import BaselineRequest, Point, format_case
 
 REQUESTS = (
     BaselineRequest(Point("ApiVersions", nth=1), refusal=None),

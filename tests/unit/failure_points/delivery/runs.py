@@ -2,20 +2,20 @@
 
 import uuid
 
+from everyfault.application.faults.syntax import DeliverySpec
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.http_records import split_request
+from everyfault.application.model.ledger import Attempt, Entry, Ledger, TopicLog, Write, WriteState
+from everyfault.application.model.output import OutputReader
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.model.sources import Outputs
+from everyfault.application.verdict.baseline import Baseline
+from everyfault.cases.fault_specs import build_cases
+from everyfault.cases.points import BaselineRequest, Point
+from everyfault.process.client_result import ClientResult
+from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from kafkaproto import messages
 from mockcontroller.exchange.received import Completion, ReceivedRequest
-from mockcontroller.failure_points.cases.fault_specs import build_cases
-from mockcontroller.failure_points.cases.points import BaselineRequest, Point
-from mockcontroller.failure_points.delivery.faults.syntax import DeliverySpec
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.http_records import split_request
-from mockcontroller.failure_points.delivery.model.ledger import Attempt, Entry, Ledger, TopicLog, Write, WriteState
-from mockcontroller.failure_points.delivery.model.output import OutputReader
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.verdict.baseline import Baseline
-from mockcontroller.failure_points.process.client_result import ClientResult
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 
 TOPIC_ID = uuid.UUID(int=7)
 

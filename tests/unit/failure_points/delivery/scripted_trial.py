@@ -2,9 +2,9 @@
 
 import trio
 
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.trial import Trial
-from mockcontroller.failure_points.report.monitor import Monitor
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.trial import Trial
+from everyfault.report.monitor import Monitor
 from mockcontroller.node.plan import Plan
 
 from .runs import build_run

@@ -7,6 +7,15 @@ from unittest.mock import AsyncMock
 
 import trio
 
+from everyfault.application.kafka.direct_client import DirectClient
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.observe.traffic import Traffic
+from everyfault.application.run.run_context import RunContext
+from everyfault.application.run.run_state import RunState
+from everyfault.application.run.service.pace import Pace
+from everyfault.application.subject.application import Application
+from everyfault.application.subject.workspace import Workspace
+from everyfault.process.client_under_test import Command
 from kafkaproto import messages
 from kafkaproto.kraft.metadata.topics import Topics
 from kafkaproto.messages import (
@@ -26,15 +35,6 @@ from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.records import Record, encode_batch, iter_batches
 from kafkaproto.records.entries import encode_control_record
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.failure_points.delivery.kafka.direct_client import DirectClient
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.observe.traffic import Traffic
-from mockcontroller.failure_points.delivery.run.run_context import RunContext
-from mockcontroller.failure_points.delivery.run.run_state import RunState
-from mockcontroller.failure_points.delivery.run.service.pace import Pace
-from mockcontroller.failure_points.delivery.subject.application import Application
-from mockcontroller.failure_points.delivery.subject.workspace import Workspace
-from mockcontroller.failure_points.process.client_under_test import Command
 
 INPUT = "orders"
 OUTPUT = "invoices"

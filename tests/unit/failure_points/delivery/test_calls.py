@@ -4,21 +4,21 @@ from itertools import pairwise
 
 import pytest
 
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.explain.summary import Summary
+from everyfault.application.model.calls import Call, CallLog, Phase, build_profile
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.http_records import name_route, split_request
+from everyfault.application.model.sources import Outputs
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.application.verdict.judge import judge_run
+from everyfault.cases.points import format_case
+from everyfault.modes import build_settings
+from everyfault.report.redaction import Redactor
+from everyfault.rerun_commands import format_arguments
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.secrets import HIDDEN
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase, build_profile
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.http_records import name_route, split_request
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.modes import build_settings
-from mockcontroller.failure_points.report.redaction import Redactor
-from mockcontroller.failure_points.rerun_commands import format_arguments
 from mockcontroller.node.plan import Plan
 
 from .runs import build_baseline, build_case, build_run

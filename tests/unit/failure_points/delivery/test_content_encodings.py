@@ -6,7 +6,7 @@ import zlib
 import cramjam
 import pytest
 
-from mockcontroller.failure_points.delivery.model.content_encodings import decode_body
+from everyfault.application.model.content_encodings import decode_body
 
 BODY = b'{"order": "A7001"}\n' * 3
 

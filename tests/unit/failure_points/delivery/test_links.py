@@ -2,10 +2,10 @@
 
 import pytest
 
+from everyfault.application.model.input_index import InputIndex
+from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.links import find_link
 from kafkaproto.records import Header
-from mockcontroller.failure_points.delivery.model.input_index import InputIndex
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.links import find_link
 
 NUMBERS = [*range(1, 21, 2), *range(2, 21, 2)]
 """The default input, one partition after the other."""

@@ -6,15 +6,15 @@ from pathlib import Path
 
 import pytest
 
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.run.run_fault import count_restarts
+from everyfault.application.subject.application import Application
+from everyfault.command.main import build_parser
+from everyfault.entry_points import USABLE, add_real_brokers, mock_options
+from everyfault.process.client_under_test import Command
+from everyfault.rerun_commands import format_arguments
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller import every_fault
-from mockcontroller.command.every_fault import build_parser
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.run.run_fault import count_restarts
-from mockcontroller.failure_points.delivery.subject.application import Application
-from mockcontroller.failure_points.every_fault import USABLE, add_real_brokers, mock_options
-from mockcontroller.failure_points.process.client_under_test import Command
-from mockcontroller.failure_points.rerun_commands import format_arguments
 
 from .runs import build_case
 

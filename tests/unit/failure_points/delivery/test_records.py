@@ -2,6 +2,12 @@
 
 import pytest
 
+from everyfault.application.kafka.topic_reader import decode_committed
+from everyfault.application.model.output import OutputReader
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.subject.input_records import load_input_records
+from everyfault.application.subject.key_hash import hash_key
+from everyfault.process.client_result import ClientResult
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import EndTxnMarker
 from kafkaproto.messages.fetch_response import AbortedTransaction, PartitionData
@@ -9,12 +15,6 @@ from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import encode_control_record
 from kafkaproto.text_files import MAX_FILE_BYTES
-from mockcontroller.failure_points.delivery.kafka.topic_reader import decode_committed
-from mockcontroller.failure_points.delivery.model.output import OutputReader
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
-from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
-from mockcontroller.failure_points.process.client_result import ClientResult
 from tests.unit.docs.pages import read_manual
 
 ORDER = b'{"id": 7, "at": 1234}'

@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.command.every_fault_progress import show_progress
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, WriteState
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.run.run_context import Hold
-from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
-from mockcontroller.failure_points.report.redaction import Redactor
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import ServiceStop, StopReason, WriteState
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.run.run_context import Hold
+from everyfault.command.progress import show_progress
+from everyfault.process.placeholders import OUTPUT_TOPIC
+from everyfault.report.redaction import Redactor
 
 from .runs import UNTRIGGERED, build_attempt, build_run, build_write
 from .scripted_trial import COMPLETE, run_trial

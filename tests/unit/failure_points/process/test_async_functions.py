@@ -5,10 +5,10 @@ import threading
 
 import pytest
 
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.cases.outcomes import Outcome
 from kafkaproto.client.asyncio import AdminClient
 from mockcontroller import every_fault
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.cases.outcomes import Outcome
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS
 from tests.unit.failure_points.controller_clients import unregister_first as unregister_in_trio
 

@@ -5,7 +5,7 @@ import sys
 import pytest
 import trio
 
-from mockcontroller.failure_points.process.client_process import ClientProcess
+from everyfault.process.client_process import ClientProcess
 
 SERVICE = """
 import signal, socket, sys

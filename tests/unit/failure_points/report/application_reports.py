@@ -2,13 +2,13 @@
 
 from itertools import count
 
-from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.cases.risks import Risk, RiskCode
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import Commit, Fetch
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
-from mockcontroller.failure_points.report.coverage import Coverage
-from mockcontroller.failure_points.report.results import Report
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import Commit, Fetch
+from everyfault.cases.points import Point
+from everyfault.cases.risks import Risk, RiskCode
+from everyfault.process.placeholders import INPUT_TOPIC
+from everyfault.report.coverage import Coverage
+from everyfault.report.results import Report
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_request, build_run
 
 MARKUP = "</pre><img src=x>[red]"

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller.command import every_fault
+from everyfault.command import main as every_fault
 
 MARKER = re.compile(r"Mk7\w*|\w*Qz9")
 """Matches either end of a marker, so that a cut marker is found too."""

@@ -5,11 +5,11 @@ from itertools import pairwise
 import pytest
 from selenium.webdriver.common.by import By
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_obstacle
-from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
-from mockcontroller.failure_points.delivery.model.fault_log import Intervention
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.report.page import write_page
+from everyfault.application.explain.run_reports import report_obstacle
+from everyfault.application.model.calls import Call, CallLog, Phase
+from everyfault.application.model.fault_log import Intervention
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.report.page import write_page
 from tests.browser import open_at_width, wait_for_text
 from tests.unit.failure_points.delivery.runs import build_case
 

@@ -7,11 +7,11 @@ import pytest
 from rich.console import Console
 from rich.text import Text
 
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault
-from mockcontroller.failure_points.delivery.faults.table import FAULTS, describe_case
-from mockcontroller.failure_points.report.text import print_report
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.faults.delivery_fault import DeliveryFault
+from everyfault.application.faults.table import FAULTS, describe_case
+from everyfault.cases.outcomes import Outcome
+from everyfault.report.text import print_report
 from tests.unit.failure_points.delivery.runs import UNTRIGGERED, build_baseline, build_case, build_run
 
 from .application_reports import CRASH, INPUTS, MARKUP, RISK, build_loss, build_report, build_result

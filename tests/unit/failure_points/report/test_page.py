@@ -8,9 +8,9 @@ import pytest
 from selenium import webdriver
 from selenium.webdriver.common.keys import Keys
 
+from everyfault.report.page import write_page
 from kafkaproto.client import ClientConfig, blocking
 from mockcontroller import MockCluster, every_fault
-from mockcontroller.failure_points.report.page import write_page
 from tests.browser import fits_its_window, save_screenshot, wait_for_text
 
 STALE_ID = 9990

@@ -11,11 +11,11 @@ from xml.etree import ElementTree
 import pytest
 from rich.console import Console
 
-from mockcontroller.command.every_fault_output import ReportOptions
-from mockcontroller.command.every_fault_parser import build_parser
-from mockcontroller.failure_points.cases.outcomes import Outcome
-from mockcontroller.failure_points.process.client_output import strip_control_codes
-from mockcontroller.failure_points.rerun_commands import format_rerun_commands
+from everyfault.cases.outcomes import Outcome
+from everyfault.command.output import ReportOptions
+from everyfault.command.parser import build_parser
+from everyfault.process.client_output import strip_control_codes
+from everyfault.rerun_commands import format_rerun_commands
 from tests.browser import open_at_width, wait_for_text
 from tests.programs import require_program
 
@@ -125,7 +125,7 @@ def test_failure_of_the_fixture_gives_only_the_faults(pytester, options):
             return build_report(build_loss())
 
         def test_sink(every_fault, monkeypatch):
-            monkeypatch.setattr("mockcontroller.failure_points.every_fault.run_trial", run_trial)
+            monkeypatch.setattr("everyfault.entry_points.run_trial", run_trial)
             setup = ["psql", "-c", "DROP TABLE invoices", "{{bootstrap_server}}"]
             every_fault(["sink", "{{bootstrap_server}}"], real_brokers=1, setup=setup)
     """)

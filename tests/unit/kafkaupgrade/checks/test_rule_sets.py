@@ -20,4 +20,4 @@ def test_every_rule_is_in_a_rule_set():
     defined_names = sorted(rule.name for rule in collect_defined_rules())
     listed_names = sorted(rule.name for rule in list_all_rules())
 
-    assert defined_names == listed_names, "list each rule in kafkaupgrade/checks/rule_sets.py"
+    assert defined_names == listed_names, "list each rule in tools/kafkaupgrade/checks/rule_sets.py"

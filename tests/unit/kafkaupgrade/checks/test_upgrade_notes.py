@@ -137,7 +137,7 @@ def test_each_imported_release_has_notes():
     """Without its notes, a plan would present a release as if it changed nothing."""
     assert NEWEST in {note.version for note in NOTES}, (
         f"add the upgrade notes of Kafka {NEWEST} to scripts/upgrade_notes.toml, "
-        "and its known defects to kafkaupgrade/checks/patches.py"
+        "and its known defects to tools/kafkaupgrade/checks/patches.py"
     )
     assert {note.release for note in NOTES} == set(RELEASES[1:])
 

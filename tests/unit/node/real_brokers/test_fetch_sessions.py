@@ -2,7 +2,7 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.kafka.cluster_options import add_defaults
+from everyfault.application.kafka.cluster_options import add_defaults
 from mockcontroller.node.plan import Plan
 
 SLOTS = "max.incremental.fetch.session.cache.slots"

@@ -1,13 +1,13 @@
 """A case has at most one warning, which says what was seen."""
 
-from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.explain.case_warnings import CaseWarnings
-from mockcontroller.failure_points.delivery.explain.progress import describe_progress
-from mockcontroller.failure_points.delivery.explain.remarks import Remark
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import Commit
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.explain.case_warnings import CaseWarnings
+from everyfault.application.explain.progress import describe_progress
+from everyfault.application.explain.remarks import Remark
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import Commit
+from everyfault.cases.points import Point
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_entries, build_run
 
 FIRST, SECOND, THIRD = (build_case(f"drop=before@Produce#{nth}") for nth in (1, 2, 3))

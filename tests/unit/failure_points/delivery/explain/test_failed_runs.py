@@ -2,11 +2,11 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.failed_runs import check_run
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.failed_runs import check_run
+from everyfault.application.model.ledger import ServiceStop, StopReason
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.cases.errors import BaselineFailedError
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_run
 
 ADDRESS = "127.0.0.1:9092"

@@ -4,16 +4,16 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.explain.histories import HistoryKind, find_common_history
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import Commit, Fetch, WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.histories import HistoryKind, find_common_history
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.calls import Call, CallLog, Phase
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import Commit, Fetch, WriteState
+from everyfault.application.verdict.judge import judge_run
+from everyfault.cases.points import Point
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     CRASHED,
     RELAY,

@@ -4,14 +4,14 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.explain.failed_runs import check_run
-from mockcontroller.failure_points.delivery.model.calls import CallLog
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.process.client_result import ClientResult
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.explain.failed_runs import check_run
+from everyfault.application.model.calls import CallLog
+from everyfault.application.model.ledger import ServiceStop, StopReason
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.process.client_result import ClientResult
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_request, build_run
 
 TELEGRAF = (

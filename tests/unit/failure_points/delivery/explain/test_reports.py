@@ -4,12 +4,12 @@ from xml.etree import ElementTree
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.report.coverage import Coverage
-from mockcontroller.failure_points.report.junit import write_junit
-from mockcontroller.failure_points.report.page import write_page
-from mockcontroller.failure_points.report.redaction import Redactor
-from mockcontroller.failure_points.report.results import Report
+from everyfault.application.explain.run_reports import report_run
+from everyfault.report.coverage import Coverage
+from everyfault.report.junit import write_junit
+from everyfault.report.page import write_page
+from everyfault.report.redaction import Redactor
+from everyfault.report.results import Report
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_request, build_run
 
 RELAY = build_attempt("Produce", "OffsetCommit")

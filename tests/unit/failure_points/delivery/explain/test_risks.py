@@ -6,16 +6,16 @@ from xml.etree import ElementTree
 
 import pytest
 
+from everyfault.application.explain.summary import Summary
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.model.sources import Outputs
+from everyfault.application.selection.case_selection import CaseSelection
+from everyfault.cases.risks import RiskCode
+from everyfault.modes import build_settings
+from everyfault.report.junit import write_junit
+from everyfault.report.page import write_page
+from everyfault.report.redaction import Redactor
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.risks import RiskCode
-from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.selection.case_selection import CaseSelection
-from mockcontroller.failure_points.modes import build_settings
-from mockcontroller.failure_points.report.junit import write_junit
-from mockcontroller.failure_points.report.page import write_page
-from mockcontroller.failure_points.report.redaction import Redactor
 from tests.unit.docs.console import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_entries, build_run
 
@@ -133,15 +133,15 @@ def test_password_in_a_named_input_is_hidden():
 @pytest.mark.parametrize(("fail_on", "outcomes"), [(None, {"passed": 1, "warnings": 1}), ("all", {"failed": 1})])
 def test_fixture_shows_a_risk_and_fails_only_on_request(fail_on, outcomes, pytester):
     pytester.makepyfile(f"""
-        from mockcontroller.failure_points.cases.risks import Risk, RiskCode
-        from mockcontroller.failure_points.report.results import Report
+        from everyfault.cases.risks import Risk, RiskCode
+        from everyfault.report.results import Report
 
         async def run_trial(_client, _options, settings, *_):
             risk = Risk(RiskCode.NO_OUTPUT, "17 has none", fails=settings.fails_on(RiskCode.NO_OUTPUT))
             return Report([], [], 1.0, risks=[risk])
 
         def test_relay(every_fault, recwarn, monkeypatch):
-            monkeypatch.setattr("mockcontroller.failure_points.every_fault.run_trial", run_trial)
+            monkeypatch.setattr("everyfault.entry_points.run_trial", run_trial)
             every_fault(["true", "{{bootstrap_server}}"], real_brokers=1, fail_on={fail_on!r})
             assert not recwarn
     """)

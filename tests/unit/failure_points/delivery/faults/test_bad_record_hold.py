@@ -6,15 +6,15 @@ from dataclasses import replace
 import pytest
 import trio
 
+from everyfault.application.faults.crash import AUTO_COMMIT_WAIT_S
+from everyfault.application.faults.table import list_faults
+from everyfault.application.model.calls import Call, CallLog, Phase
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.model.ledger import Commit
+from everyfault.application.model.sources import Outputs
+from everyfault.application.run.staging import Progress
+from everyfault.cases.points import Point
 from kafkaproto.messages.produce_request import TopicProduceData
-from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.faults.crash import AUTO_COMMIT_WAIT_S
-from mockcontroller.failure_points.delivery.faults.table import list_faults
-from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.model.ledger import Commit
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.run.staging import Progress
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_log, build_request, build_run
 from tests.unit.failure_points.delivery.simulated_run import INPUT, OUTPUT, SimulatedRun
 

@@ -8,13 +8,13 @@ from functools import partial
 import pytest
 import trio
 
+from everyfault.application.faults.situations.situation import wait_until
+from everyfault.application.model.calls import CallProfile
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.run.dependencies.endpoints import open_endpoints
+from everyfault.application.run.dependencies.port import Port
+from everyfault.cases.errors import UnjudgedRunError
 from kafkaproto.event_loops import unwrap_exception_group
-from mockcontroller.failure_points.cases.errors import UnjudgedRunError
-from mockcontroller.failure_points.delivery.faults.situations.situation import wait_until
-from mockcontroller.failure_points.delivery.model.calls import CallProfile
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.run.dependencies.endpoints import open_endpoints
-from mockcontroller.failure_points.delivery.run.dependencies.port import Port
 from mockcontroller.real_kafka.process import reserve_port
 from tests.unit.failure_points.delivery.runs import build_case, build_entries, build_run
 from tests.unit.failure_points.delivery.simulated_run import SimulatedRun

@@ -5,9 +5,9 @@ from unittest.mock import AsyncMock, Mock
 import trio
 from trio.testing import wait_all_tasks_blocked
 
-from mockcontroller.failure_points.delivery.faults import cluster_change
-from mockcontroller.failure_points.delivery.faults.leader_changes import Move
-from mockcontroller.failure_points.delivery.faults.table import list_faults
+from everyfault.application.faults import cluster_change
+from everyfault.application.faults.leader_changes import Move
+from everyfault.application.faults.table import list_faults
 from tests.unit.failure_points.delivery.runs import build_case
 from tests.unit.failure_points.delivery.simulated_run import SimulatedRun
 

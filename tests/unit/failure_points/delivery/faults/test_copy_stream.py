@@ -3,9 +3,9 @@
 import pytest
 import trio
 
-from mockcontroller.failure_points.delivery.faults.situations.copy_stream import CopyStream
-from mockcontroller.failure_points.delivery.model.copies import Copy
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
+from everyfault.application.faults.situations.copy_stream import CopyStream
+from everyfault.application.model.copies import Copy
+from everyfault.application.model.ledger import Entry, Input
 
 
 class Writer:

@@ -7,10 +7,10 @@ import pytest
 import trio
 import trio.testing
 
-from mockcontroller.failure_points.delivery.faults.situations.holds import hold_writes
-from mockcontroller.failure_points.delivery.model.calls import Call, CallProfile, Phase
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.run.dependencies.endpoint import Endpoint
+from everyfault.application.faults.situations.holds import hold_writes
+from everyfault.application.model.calls import Call, CallProfile, Phase
+from everyfault.application.model.sources import Outputs
+from everyfault.application.run.dependencies.endpoint import Endpoint
 
 
 @pytest.mark.parametrize(("discards", "end"), [(False, "forwarded"), (True, "discarded")])

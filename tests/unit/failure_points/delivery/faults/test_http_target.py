@@ -7,15 +7,15 @@ from functools import partial
 import pytest
 import trio
 
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.model.ledger import Entry
+from everyfault.application.model.sources import Outputs
+from everyfault.application.run.dependencies.endpoints import drain_endpoints, open_endpoints
+from everyfault.application.run.dependencies.port import Port
+from everyfault.cases.errors import UnjudgedRunError
 from kafkaproto.event_loops import unwrap_exception_group
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.errors import UnjudgedRunError
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.model.ledger import Entry
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.run.dependencies.endpoints import drain_endpoints, open_endpoints
-from mockcontroller.failure_points.delivery.run.dependencies.port import Port
 from mockcontroller.real_kafka.process import reserve_port
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_entries, build_run
 

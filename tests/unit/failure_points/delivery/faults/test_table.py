@@ -4,17 +4,17 @@ from collections import Counter
 
 import pytest
 
+from everyfault.application.explain.summary import Summary
+from everyfault.application.faults.cluster_change import ClusterChange
+from everyfault.application.faults.delivery_fault import DeliveryFault, Place, Rank
+from everyfault.application.faults.syntax import check_admin_faults, check_delivery_faults
+from everyfault.application.faults.table import FAULTS, list_own_classes
+from everyfault.application.selection.case_selection import select_command_cases
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.cases.pairs import sample_pairs
+from everyfault.cases.points import BaselineRequest, Point, format_case
+from everyfault.command.parser import build_parser
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.command.every_fault_parser import build_parser
-from mockcontroller.failure_points.cases.pairs import sample_pairs
-from mockcontroller.failure_points.cases.points import BaselineRequest, Point, format_case
-from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.faults.cluster_change import ClusterChange
-from mockcontroller.failure_points.delivery.faults.delivery_fault import DeliveryFault, Place, Rank
-from mockcontroller.failure_points.delivery.faults.syntax import check_admin_faults, check_delivery_faults
-from mockcontroller.failure_points.delivery.faults.table import FAULTS, list_own_classes
-from mockcontroller.failure_points.delivery.selection.case_selection import select_command_cases
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
 from mockcontroller.node.plan import Plan
 from tests.unit.docs.console import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run

@@ -2,9 +2,9 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.model.ledger import Commit
-from mockcontroller.failure_points.delivery.observe.commits import CommitLog
+from everyfault.application.model.ledger import Commit
+from everyfault.application.observe.commits import CommitLog
+from everyfault.cases.points import Point
 
 
 @pytest.mark.parametrize(("partition", "offset", "expected"), [(0, 5, False), (0, 4, True), (1, 5, True)])

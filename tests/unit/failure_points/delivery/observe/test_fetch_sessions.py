@@ -2,6 +2,7 @@
 
 import pytest
 
+from everyfault.application.observe.traffic import Traffic
 from kafkaproto import messages
 from kafkaproto.kraft.metadata.topics import Topics
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic, ForgottenTopic
@@ -9,7 +10,6 @@ from kafkaproto.messages.fetch_response import FetchableTopicResponse, Partition
 from kafkaproto.protocol.frames import Request
 from kafkaproto.records import Record, encode_batch
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 
 SESSION_ID = 77
 

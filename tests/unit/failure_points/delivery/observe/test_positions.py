@@ -2,8 +2,8 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.observe.positions import Positions
-from mockcontroller.failure_points.delivery.run.input_start import InputStart, find_skipped_topics
+from everyfault.application.observe.positions import Positions
+from everyfault.application.run.input_start import InputStart, find_skipped_topics
 
 ORDERS = ("orders", 0)
 

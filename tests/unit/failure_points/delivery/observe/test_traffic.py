@@ -4,6 +4,8 @@ from functools import partial
 
 import pytest
 
+from everyfault.application.model.ledger import WriteState
+from everyfault.application.observe.traffic import Traffic
 from kafkaproto import messages
 from kafkaproto.kraft.metadata.topics import Topics
 from kafkaproto.messages import (
@@ -18,8 +20,6 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.frames import Request
 from kafkaproto.records import Record, encode_batch
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.observe.traffic import Traffic
 from tests.unit.failure_points.delivery.runs import TOPIC_ID
 
 

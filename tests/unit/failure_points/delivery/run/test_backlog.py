@@ -2,7 +2,7 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.run.service.backlog import BacklogReader
+from everyfault.application.run.service.backlog import BacklogReader
 from tests.unit.failure_points.delivery.simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
 
 

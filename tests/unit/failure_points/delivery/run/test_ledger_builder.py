@@ -4,11 +4,11 @@ from collections import Counter
 
 import pytest
 
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.ledger import WriteState
+from everyfault.application.run.ledger_builder import LedgerBuilder
+from everyfault.application.run.run_state import OutputMark
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.run.ledger_builder import LedgerBuilder
-from mockcontroller.failure_points.delivery.run.run_state import OutputMark
 from mockcontroller.node.errors import ClusterStateError
 from tests.unit.failure_points.delivery.runs import RELAY, build_attempt, build_request
 from tests.unit.failure_points.delivery.simulated_run import GROUP, INPUT, OUTPUT, SimulatedRun, build_records

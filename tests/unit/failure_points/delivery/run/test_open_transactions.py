@@ -6,9 +6,9 @@ from types import SimpleNamespace
 import pytest
 import trio
 
-from mockcontroller.failure_points.delivery.kafka.transactions import Transaction
-from mockcontroller.failure_points.delivery.run import open_transactions
-from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
+from everyfault.application.kafka.transactions import Transaction
+from everyfault.application.run import open_transactions
+from everyfault.application.run.service.pace import RETRY_WAIT_S
 from tests.unit.failure_points.delivery.runs import build_request
 from tests.unit.failure_points.delivery.simulated_run import SimulatedRun
 

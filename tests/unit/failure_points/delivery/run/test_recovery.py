@@ -2,12 +2,12 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.faults.situations.copy_writer import CopyWriter
-from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
-from mockcontroller.failure_points.delivery.model.fragments import VALUE
-from mockcontroller.failure_points.delivery.model.ledger import Input
-from mockcontroller.failure_points.delivery.model.links import Link
-from mockcontroller.failure_points.delivery.run.receipts import Receipts
+from everyfault.application.faults.situations.copy_writer import CopyWriter
+from everyfault.application.model.copies import Copy, TracedOutput
+from everyfault.application.model.fragments import VALUE
+from everyfault.application.model.ledger import Input
+from everyfault.application.model.links import Link
+from everyfault.application.run.receipts import Receipts
 from tests.unit.failure_points.delivery.runs import build_entries
 from tests.unit.failure_points.delivery.simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
 

@@ -5,12 +5,12 @@ from unittest.mock import AsyncMock, MagicMock
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.run import runner, supervisor
-from mockcontroller.failure_points.delivery.subject.application import Application
-from mockcontroller.failure_points.delivery.subject.workspace import Workspace
-from mockcontroller.failure_points.process.client_result import ClientResult
-from mockcontroller.failure_points.process.client_under_test import Command
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.run import runner, supervisor
+from everyfault.application.subject.application import Application
+from everyfault.application.subject.workspace import Workspace
+from everyfault.process.client_result import ClientResult
+from everyfault.process.client_under_test import Command
 from tests.unit.failure_points.delivery.runs import build_case
 from tests.unit.failure_points.delivery.simulated_run import SimulatedBroker
 

@@ -7,9 +7,9 @@ from unittest.mock import Mock
 import pytest
 import trio
 
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.observe.traffic import Traffic
-from mockcontroller.failure_points.delivery.run.run_state import RunState
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.observe.traffic import Traffic
+from everyfault.application.run.run_state import RunState
 
 TIMEOUT_S = 30
 

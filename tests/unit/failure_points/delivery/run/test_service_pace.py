@@ -2,10 +2,10 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.ledger import StopReason
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.run.service.backlog import TopicBacklog
-from mockcontroller.failure_points.delivery.run.service.pace import Pace, Status
+from everyfault.application.model.ledger import StopReason
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.run.service.backlog import TopicBacklog
+from everyfault.application.run.service.pace import Pace, Status
 
 COMMITTED = TopicBacklog(20, is_fetched=True, group_count=1, finished_group_count=1)
 FETCHED = COMMITTED._replace(finished_group_count=0)

@@ -8,15 +8,15 @@ from unittest.mock import Mock
 import pytest
 import trio
 
-from mockcontroller.failure_points.delivery.model.arrival import Arrival
-from mockcontroller.failure_points.delivery.model.copies import Copy, TracedOutput
-from mockcontroller.failure_points.delivery.model.fragments import VALUE
-from mockcontroller.failure_points.delivery.model.ledger import Input, StopReason
-from mockcontroller.failure_points.delivery.model.links import Link
-from mockcontroller.failure_points.delivery.run.receipts import Receipts
-from mockcontroller.failure_points.delivery.run.service.pace import RETRY_WAIT_S
-from mockcontroller.failure_points.delivery.run.service.watch import ServiceWatch
-from mockcontroller.failure_points.delivery.run.staging import Progress
+from everyfault.application.model.arrival import Arrival
+from everyfault.application.model.copies import Copy, TracedOutput
+from everyfault.application.model.fragments import VALUE
+from everyfault.application.model.ledger import Input, StopReason
+from everyfault.application.model.links import Link
+from everyfault.application.run.receipts import Receipts
+from everyfault.application.run.service.pace import RETRY_WAIT_S
+from everyfault.application.run.service.watch import ServiceWatch
+from everyfault.application.run.staging import Progress
 from tests.unit.failure_points.delivery.runs import build_attempt, build_entries
 from tests.unit.failure_points.delivery.simulated_run import INPUT, OUTPUT, SimulatedRun, build_records
 

@@ -2,11 +2,11 @@
 
 import pytest
 
+from everyfault.application.selection.case_selection import select_cases
+from everyfault.application.selection.samples import sample_requests
+from everyfault.cases.pairs import sample_pairs
+from everyfault.cases.points import format_case
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.pairs import sample_pairs
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.selection.case_selection import select_cases
-from mockcontroller.failure_points.delivery.selection.samples import sample_requests
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import build_attempt, build_request
 

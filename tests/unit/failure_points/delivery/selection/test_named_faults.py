@@ -2,11 +2,11 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.model.calls import Call, CallLog, Phase
-from mockcontroller.failure_points.delivery.model.dependencies import parse_dependencies
-from mockcontroller.failure_points.delivery.selection.case_selection import add_pairs, select_command_cases
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
+from everyfault.application.model.calls import Call, CallLog, Phase
+from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.selection.case_selection import add_pairs, select_command_cases
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.cases.points import format_case
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_run, build_write
 

@@ -4,15 +4,15 @@ import re
 
 import pytest
 
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.explain.summary import Summary
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.cases.pairs import sample_pairs
+from everyfault.cases.points import format_case
+from everyfault.modes import build_settings
+from everyfault.process.placeholders import INPUT_TOPIC
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.pairs import sample_pairs
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.modes import build_settings
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 from tests.unit.failure_points.delivery.runs import (

@@ -6,12 +6,12 @@ from collections import Counter
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.fragments import VALUE
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.subject.backlog_layout import BacklogLayout
-from mockcontroller.failure_points.delivery.subject.input_records import choose_slot
-from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
+from everyfault.application.model.fragments import VALUE
+from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.subject.backlog_layout import BacklogLayout
+from everyfault.application.subject.input_records import choose_slot
+from everyfault.application.subject.key_hash import hash_key
 
 ID = ("value", "id")
 UNKEYED = DeliverySettings()

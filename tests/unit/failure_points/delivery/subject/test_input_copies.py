@@ -7,11 +7,11 @@ from datetime import datetime
 
 import pytest
 
+from everyfault.application.model.fragments import KEY, VALUE, list_fragments
+from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.links import find_link
+from everyfault.application.subject.input_copies import CopyError, check_inputs, copy_inputs
 from kafkaproto.records import Header
-from mockcontroller.failure_points.delivery.model.fragments import KEY, VALUE, list_fragments
-from mockcontroller.failure_points.delivery.model.ledger import Entry, Input
-from mockcontroller.failure_points.delivery.model.links import find_link
-from mockcontroller.failure_points.delivery.subject.input_copies import CopyError, check_inputs, copy_inputs
 
 ID = ("value", "id")
 FRAMING = b"\0\0\0\0\x01"

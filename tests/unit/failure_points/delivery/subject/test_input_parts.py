@@ -4,9 +4,9 @@ import re
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.input_log import UNDECODABLE_VALUE
-from mockcontroller.failure_points.delivery.subject.input_parts import add_bad_records, divide_input
-from mockcontroller.failure_points.delivery.subject.input_records import InputRecord
+from everyfault.application.model.input_log import UNDECODABLE_VALUE
+from everyfault.application.subject.input_parts import add_bad_records, divide_input
+from everyfault.application.subject.input_records import InputRecord
 
 
 def build_records(keys, value=b"x"):

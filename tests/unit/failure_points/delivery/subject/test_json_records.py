@@ -4,12 +4,12 @@ import re
 
 import pytest
 
+from everyfault.application.kafka.input_producer import InputProducer
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.subject.input_records import load_input_records
+from everyfault.application.subject.key_hash import hash_key
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.records import iter_batches
-from mockcontroller.failure_points.delivery.kafka.input_producer import InputProducer
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.subject.input_records import load_input_records
-from mockcontroller.failure_points.delivery.subject.key_hash import hash_key
 from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedBroker
 
 

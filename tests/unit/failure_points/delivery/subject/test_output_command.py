@@ -4,10 +4,10 @@ from pathlib import Path
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.subject.output_command import OutputCommand, OutputCommandError
-from mockcontroller.failure_points.delivery.subject.workspace import open_workspace
-from mockcontroller.failure_points.process.client_under_test import Command
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.subject.output_command import OutputCommand, OutputCommandError
+from everyfault.application.subject.workspace import open_workspace
+from everyfault.process.client_under_test import Command
 
 pytestmark = pytest.mark.trio
 

@@ -1,7 +1,7 @@
 """Builds the ledgers of runs whose input has copies."""
 
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.model.input_log import InputLog
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import build_run
 from tests.unit.failure_points.delivery.verdict.situation_runs import DONE
 

@@ -2,11 +2,11 @@
 
 from dataclasses import replace
 
-from mockcontroller.failure_points.delivery.faults.table import list_faults
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import SecondInstanceLog, ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.run.skips import find_skipped_records
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.faults.table import list_faults
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import SecondInstanceLog, ServiceStop, StopReason
+from everyfault.application.run.skips import find_skipped_records
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     build_attempt,
     build_case,

@@ -4,13 +4,13 @@ from itertools import product
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import Input, WriteState
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, Outputs
-from mockcontroller.failure_points.process.client_result import ClientResult
-from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import Input, WriteState
+from everyfault.application.model.sources import ACCEPTED_CALLS, Outputs
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.process.client_result import ClientResult
+from everyfault.process.placeholders import OUTPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     PRODUCER,
     build_baseline,

@@ -4,9 +4,9 @@ import uuid
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import WriteState
+from everyfault.process.placeholders import OUTPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,

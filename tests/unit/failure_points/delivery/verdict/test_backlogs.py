@@ -6,19 +6,19 @@ from dataclasses import replace
 
 import pytest
 
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.explain.summary import Summary
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.model.sources import Outputs
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.application.subject.application import Application
+from everyfault.cases.points import format_case
+from everyfault.modes import build_settings
+from everyfault.process.client_under_test import Command
+from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from kafkaproto.kraft.controller_rules.options import OptionError
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.delivery.subject.application import Application
-from mockcontroller.failure_points.modes import build_settings
-from mockcontroller.failure_points.process.client_under_test import Command
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import (
     build_attempt,

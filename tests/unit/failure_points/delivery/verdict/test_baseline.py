@@ -2,11 +2,11 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.model.ledger import WriteState
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_request, build_run, build_write
 
 NUMBERS = [str(number) for number in range(1, 21)]

@@ -4,13 +4,13 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.explain.summary import Summary
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import Step
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.summary import Summary
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import Step
+from everyfault.application.model.sources import Outputs
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.cases.points import format_case
+from everyfault.process.placeholders import INPUT_TOPIC
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import build_baseline, build_entries
 from tests.unit.failure_points.delivery.verdict.backlog_runs import IDS, ONE_COPY_EACH, ORIGINALS, USUAL, build_copied

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.delivery.model.ledger import SecondInstanceLog
+from everyfault.application.model.ledger import SecondInstanceLog
 from tests.unit.failure_points.delivery.runs import (
     build_request,
 )

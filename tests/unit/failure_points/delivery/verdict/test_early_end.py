@@ -2,11 +2,11 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.verdict.reruns import list_rewritten_losses, needs_rerun
-from mockcontroller.failure_points.process.placeholders import OUTPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.sources import Outputs
+from everyfault.application.verdict.reruns import list_rewritten_losses, needs_rerun
+from everyfault.process.placeholders import OUTPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,

@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from mockcontroller.failure_points.cases.points import Point
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import Commit, WriteState
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import Commit, WriteState
+from everyfault.cases.points import Point
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,

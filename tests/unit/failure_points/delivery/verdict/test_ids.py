@@ -5,14 +5,14 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
-from mockcontroller.failure_points.report.redaction import Redactor
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.sources import Outputs
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
+from everyfault.report.redaction import Redactor
 from tests.unit.failure_points.delivery.runs import (
     RELAY,
     build_attempt,

@@ -2,11 +2,11 @@
 
 import pytest
 
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.ledger import WriteState
+from everyfault.application.verdict.judge import judge_run
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
 from tests.unit.failure_points.delivery.runs import (
     CRASHED,
     PRODUCER,

@@ -5,15 +5,15 @@ from decimal import Decimal
 
 import pytest
 
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import TopicLog, WriteState
+from everyfault.application.model.output import OutputReader
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.process.client_result import ClientResult
 from kafkaproto.records import Record
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import TopicLog, WriteState
-from mockcontroller.failure_points.delivery.model.output import OutputReader
-from mockcontroller.failure_points.delivery.model.settings import DeliverySettings
-from mockcontroller.failure_points.process.client_result import ClientResult
 from tests.unit.failure_points.delivery.runs import (
     TOPIC_ID,
     build_baseline,

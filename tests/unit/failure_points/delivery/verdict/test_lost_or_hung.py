@@ -4,10 +4,10 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason, WriteState
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import ServiceStop, StopReason, WriteState
+from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     build_attempt,
     build_baseline,

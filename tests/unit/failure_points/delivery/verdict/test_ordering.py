@@ -2,9 +2,9 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.run_reports import report_run
+from everyfault.cases.errors import BaselineFailedError
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_entries, build_log, build_run
 
 

@@ -5,9 +5,9 @@ import json
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import WriteState
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     CRASHED,
     RELAY,

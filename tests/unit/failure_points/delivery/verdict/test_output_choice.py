@@ -2,12 +2,12 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.ledger import WriteState
-from mockcontroller.failure_points.delivery.model.sources import Outputs
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.sources import Outputs
+from everyfault.cases.errors import BaselineFailedError
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run, build_write
 
 UNDECIDED = Outputs(is_undecided=True)

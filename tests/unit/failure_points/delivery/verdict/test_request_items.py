@@ -5,9 +5,9 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.sources import Outputs
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.sources import Outputs
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run, read_requests
 
 CASE = build_case("http-503@Http#1")

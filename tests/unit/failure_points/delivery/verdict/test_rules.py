@@ -4,15 +4,15 @@ from dataclasses import replace
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import Input, ServiceStop, StopReason, WriteState
-from mockcontroller.failure_points.delivery.model.sources import ACCEPTED_CALLS, Outputs
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
-from mockcontroller.failure_points.delivery.verdict.rules import RULES
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import Input, ServiceStop, StopReason, WriteState
+from everyfault.application.model.sources import ACCEPTED_CALLS, Outputs
+from everyfault.application.verdict.judge import judge_run
+from everyfault.application.verdict.reruns import needs_rerun
+from everyfault.application.verdict.rules import RULES
+from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     PRODUCER,
     RELAY,

@@ -2,18 +2,18 @@
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.cases.points import format_case
-from mockcontroller.failure_points.delivery.explain.baseline_checks import check_baseline
-from mockcontroller.failure_points.delivery.explain.baseline_warnings import list_baseline_warnings
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.explain.slow_settings import name_slow_settings
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.ledger import ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.delivery.selection.service_cases import select_service_cases
-from mockcontroller.failure_points.delivery.verdict.output_choice import list_side_topics
-from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
+from everyfault.application.explain.baseline_checks import check_baseline
+from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.explain.slow_settings import name_slow_settings
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.ledger import ServiceStop, StopReason
+from everyfault.application.model.sources import Outputs
+from everyfault.application.selection.service_cases import select_service_cases
+from everyfault.application.verdict.output_choice import list_side_topics
+from everyfault.application.verdict.reruns import needs_rerun
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.cases.points import format_case
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import (
     RELAY,

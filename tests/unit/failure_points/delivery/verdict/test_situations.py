@@ -2,11 +2,11 @@
 
 import pytest
 
-from mockcontroller.failure_points.delivery.explain.run_reports import report_run
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.verdict.judge import judge_run
-from mockcontroller.failure_points.delivery.verdict.reruns import needs_rerun
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.verdict.judge import judge_run
+from everyfault.application.verdict.reruns import needs_rerun
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import (
     build_attempt,
     build_baseline,

@@ -6,12 +6,12 @@ from itertools import count
 
 import pytest
 
-from mockcontroller.failure_points.cases.errors import BaselineFailedError
-from mockcontroller.failure_points.delivery.model.fault_log import FaultLog
-from mockcontroller.failure_points.delivery.model.input_log import InputLog
-from mockcontroller.failure_points.delivery.model.ledger import Entry, ServiceStop, StopReason
-from mockcontroller.failure_points.delivery.model.sources import Outputs
-from mockcontroller.failure_points.process.placeholders import INPUT_TOPIC
+from everyfault.application.model.fault_log import FaultLog
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import Entry, ServiceStop, StopReason
+from everyfault.application.model.sources import Outputs
+from everyfault.cases.errors import BaselineFailedError
+from everyfault.process.placeholders import INPUT_TOPIC
 from tests.unit.failure_points.delivery.runs import build_attempt, build_log, build_run
 from tests.unit.failure_points.delivery.scripted_trial import run_trial
 from tests.unit.failure_points.delivery.verdict.situation_runs import DONE

@@ -1,1 +1,0 @@
-"""``every-fault``: injects each fault at each request of a command or function, and reports the results."""

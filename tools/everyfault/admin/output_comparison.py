@@ -1,0 +1,84 @@
+"""Compares a client's output with that of runs without faults, ignoring what differs between correct runs."""
+
+from __future__ import annotations
+
+import re
+from collections import Counter, defaultdict
+from collections.abc import Iterable, Sequence
+
+from everyfault.process.client_output import strip_control_codes
+from everyfault.process.secrets import hide_secrets
+
+# Kafka prints a UUID as 22 characters of base64, of which the last encodes only two bits. The pattern requires a
+# capital letter, so that it does not match an ordinary long word.
+_BASE64_UUID = r"(?=[\w-]*[A-Z])[\w-]{21}[AQgw]"
+_HEX_UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_UUID = rf"(?<![\w-])(?:{_BASE64_UUID}|{_HEX_UUID})(?![\w-])"
+_TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
+_EPOCH_MILLISECONDS = r"\b1\d{12}\b"
+_OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
+_NUMBER = re.compile(r"\d+(?:\.\d+)?")
+
+_Place = tuple[tuple[str, ...], int]
+"""Identifies a number across runs: the texts around the numbers of its line, and its position among those numbers."""
+
+
+def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
+    """Return the lines of an output in a form that is the same for each correct run.
+
+    The mock's ports, UUIDs, times and object addresses become asterisks, and padding is removed. The lines are sorted,
+    because responses can arrive in any order.
+    """
+    port_patterns = [rf"\b{port}\b" for port in ports]
+    varying = "|".join([_UUID, _TIME_OF_DAY, _EPOCH_MILLISECONDS, _OBJECT_ADDRESS, *port_patterns])
+    lines = re.sub(varying, "*", strip_control_codes(text)).splitlines()
+    return sorted(" ".join(line.split()) for line in lines if line.strip())
+
+
+class OutputComparison:
+    """Compares output with references, ignoring each number that differs between them, such as a duration."""
+
+    def __init__(self, *references: Sequence[str]) -> None:
+        """Learn the numbers to ignore from the normalized outputs of runs without faults."""
+        self.references = references
+        self._varying_places: set[_Place] = set()
+        first, *others = map(_collect_numbers, references)
+        for other in others:
+            common_places = first.keys() & other.keys()
+            self._varying_places.update(place for place in common_places if first[place] != other[place])
+
+    def matches(self, lines: Sequence[str]) -> bool:
+        """Whether the lines equal one of the references."""
+        return any(self._mask(lines) == self._mask(reference) for reference in self.references)
+
+    def difference(self, lines: Sequence[str]) -> list[str]:
+        """Return a message for each of ``lines`` that the first reference lacks, and for each line that only it has."""
+        actual = self._mask(lines)
+        expected = self._mask(self.references[0])
+        surplus = [f"unexpected output: {hide_secrets(line)}" for line in actual - expected]
+        missing = [f"missing output: {hide_secrets(line)}" for line in expected - actual]
+        return surplus + missing
+
+    def _mask(self, lines: Sequence[str]) -> Counter[str]:
+        return Counter(map(self._mask_line, lines))
+
+    def _mask_line(self, line: str) -> str:
+        """Replace the varying numbers of a line with asterisks."""
+        texts = tuple(_NUMBER.split(line))
+        parts = []
+        for position, number in enumerate(_NUMBER.findall(line)):
+            is_varying = (texts, position) in self._varying_places
+            parts.append(texts[position])
+            parts.append("*" if is_varying else number)
+        parts.append(texts[-1])
+        return "".join(parts)
+
+
+def _collect_numbers(lines: Sequence[str]) -> dict[_Place, Counter[str]]:
+    """Return, for each `_Place` in the lines, how often each number occurs there."""
+    numbers: dict[_Place, Counter[str]] = defaultdict(Counter)
+    for line in lines:
+        texts = tuple(_NUMBER.split(line))
+        for position, number in enumerate(_NUMBER.findall(line)):
+            numbers[texts, position][number] += 1
+    return numbers

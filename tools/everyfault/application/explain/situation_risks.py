@@ -1,0 +1,66 @@
+"""Builds the messages for the risks that situations show: ``latest``, ``expired-offset`` and ``bad-record``."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from everyfault.application.explain.inputs import MAX_NAMED_INPUTS, describe_record
+from everyfault.application.explain.remarks import describe_failure
+from everyfault.application.verdict.fates import Fate
+from everyfault.application.verdict.stops import find_new_error
+from everyfault.cases.risks import RiskCode
+from everyfault.process.client_output import last_lines
+from kafkaupgrade.text.wording import format_count, format_list
+
+if TYPE_CHECKING:
+    from everyfault.application.model.ledger import Input
+    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.judge import Verdict
+
+_OCCASIONS = {
+    RiskCode.EXPIRED_OFFSET: "once retention has passed its offset",
+    RiskCode.BAD_RECORD: "after a tombstone or an undecodable record",
+}
+
+
+def list_undelivered_inputs(verdict: Verdict) -> list[Input]:
+    """Return the inputs whose output is missing in a run.
+
+    If no link identifies these inputs, return the inputs that the service has not committed. For the risk ``latest``,
+    return the inputs that the service has not fetched instead.
+    """
+    ledger = verdict.account.ledger
+    if traced := verdict.findings.fates.select_inputs(Fate.LOST, Fate.NOT_COMMITTED):
+        return traced
+    if verdict.risk is RiskCode.LATEST:
+        return [record for record in ledger.input_records if not ledger.is_fetched(record)]
+    return [record for record in ledger.input_records if not ledger.is_committed(record)]
+
+
+def describe_skip(name: str, verdict: Verdict) -> str:
+    """Return a clause on the inputs that the service skipped in the case ``name`` by starting at the latest offset."""
+    records = list_undelivered_inputs(verdict)
+    names = format_list(list(map(describe_record, records)), MAX_NAMED_INPUTS // 2)
+    return f"at {name} it lost {format_count(len(records), 'input')}: {names}"
+
+
+def describe_stop(name: str, verdict: Verdict, baseline: Baseline) -> str:
+    """Return the risk message for a service that has exited or stalled at a bad record or at an expired offset.
+
+    ``name`` is the name of the case in which the service has stopped.
+    """
+    assert verdict.risk is not None
+    ledger = verdict.account.ledger
+    records = list_undelivered_inputs(verdict)
+    clauses = [f"{name}: the service stops {_OCCASIONS[verdict.risk]}, with {format_count(len(records), 'input')} left"]
+    if committed_count := sum(map(ledger.is_committed, records)):
+        clauses.append(f"it has committed {committed_count:,} of those, which are lost unless it has stored them")
+    clauses.append("make sure that such a stop raises an alert")
+    if ledger.stop is None:
+        clauses.append(describe_failure(ledger.result))
+    elif verdict.risk is RiskCode.EXPIRED_OFFSET:
+        error = "".join(last_lines(find_new_error(ledger, baseline) or ""))
+        clauses.append(f"it stayed alive, and printed: {error}")
+    else:
+        clauses.append("it stayed alive, and a longer --quiet-time shows whether it goes on later")
+    return "; ".join(clauses)

@@ -1,0 +1,76 @@
+"""What ``every-fault`` shows on stderr while it runs."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Iterator
+from contextlib import contextmanager, nullcontext
+from typing import TYPE_CHECKING
+
+from rich.console import Console
+from rich.progress import BarColumn, MofNCompleteColumn, TextColumn, TimeRemainingColumn
+from rich.progress import Progress as Bar
+from rich.text import Text
+
+from everyfault.application.model.settings import DeliverySettings
+from everyfault.cases.outcomes import Outcome
+from everyfault.report.monitor import Monitor, Progress
+from everyfault.report.results import Result, describe_outcome
+from kafkaproto.tools.runner import visible
+from kafkaupgrade.text.wording import format_count
+
+if TYPE_CHECKING:
+    from everyfault.modes import AnySettings
+    from everyfault.report.redaction import Redactor
+
+
+@contextmanager
+def show_progress(settings: AnySettings, redactor: Redactor) -> Iterator[Monitor]:
+    """Yield the monitor of a trial. Only a terminal gets a progress bar."""
+    columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
+    bar = Bar(*columns, console=Console(stderr=True), transient=True)
+    with bar if sys.stderr.isatty() else nullcontext():
+        yield _Display(bar, settings, redactor)
+
+
+class _Display(Monitor):
+    """Prints a line for each case of an application, since each takes seconds.
+
+    The stages are only in the bar, so that the cause of a failed start is the first line of a log.
+    """
+
+    def __init__(self, bar: Bar, settings: AnySettings, redactor: Redactor) -> None:
+        super().__init__()
+        self._bar = bar
+        self._task = bar.add_task("starting", total=None)
+        self._redactor = redactor
+        self._repeat = settings.repeat
+        self._is_application = isinstance(settings, DeliverySettings)
+        self._is_long = self._is_application or settings.repeat > 1 or settings.pairs > 0
+
+    def show_stage(self, text: str) -> None:
+        self._bar.update(self._task, description=text)
+
+    def show_wrong_run(self, result: Result) -> None:
+        if self._is_application:
+            findings = [describe_outcome(result), *result.difference[:1]]
+            self._print(f"wrong run of {result.name}: {self._redactor.text('; '.join(findings))}", "red")
+
+    def show_case(self, result: Result, progress: Progress) -> None:
+        if self._is_application:
+            # Any other difference is usually a risk, which only the report can tell.
+            remark = "allowed" if result.outcome is Outcome.DUPLICATED else "see the report"
+            verdict = f"{result.shown} ({remark})" if result.is_tolerated else result.shown
+            if result.right and result.delivery is not None and result.delivery.diverted:
+                verdict = f"{result.shown} (dead letters)"
+            self._print(f"[{progress.done}/{progress.total}] {result.name}: {verdict}", "" if result.right else "red")
+
+    def show_progress(self, progress: Progress) -> None:
+        if not progress.done and self._is_long and progress.total * self._repeat > 1:
+            repetitions = f", each at least {self._repeat:,} times" if self._repeat > 1 else ""
+            self._print(f"running {format_count(progress.total, 'case')}{repetitions}")
+        text = f"{progress.wrong} wrong" if progress.wrong else "trying"
+        self._bar.update(self._task, completed=progress.done, total=progress.total, description=text)
+
+    def _print(self, line: str, style: str = "") -> None:
+        self._bar.console.print(Text(visible(line), style), soft_wrap=True)

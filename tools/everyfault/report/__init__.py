@@ -1,0 +1,1 @@
+"""The results of all cases, as text, JSON, HTML and JUnit XML."""

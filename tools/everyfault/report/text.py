@@ -1,0 +1,132 @@
+"""Prints the text report.
+
+An admin client gets each fault at each request, so its cases are shown as a table of requests and faults. An
+application gets only a few of these combinations, so its cases are shown as a list.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING
+
+from rich.table import Table
+from rich.text import Text
+
+from everyfault.process.client_output import label_last_lines, strip_control_codes
+from everyfault.report.headline import Tone, explain_case, label_result, qualify_verdict, state_verdict
+from everyfault.report.reruns import list_rerun_lines
+from everyfault.report.results import MAX_SHOWN_ITEMS, Report, Result, describe_result
+
+if TYPE_CHECKING:
+    from rich.console import Console
+
+_GAP = 2
+_STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUTED: "dim"}
+
+
+def print_report(report: Report, console: Console) -> None:
+    """Print a report."""
+    if report.record_count is None:
+        blocks = _list_admin_blocks(report)
+        tone = Tone.BAD if report.wrong or report.error else Tone.GOOD
+    else:
+        blocks = _list_application_lines(report, console.width)
+        tone = state_verdict(report).tone
+    for block in blocks:
+        # A line that the terminal wraps can still be copied whole.
+        console.print(block, soft_wrap=isinstance(block, Text))
+    console.print(Text(report.format_totals(), f"bold {_STYLES[tone]}"), soft_wrap=True)
+
+
+def _list_admin_blocks(report: Report) -> Iterator[Text | Table]:
+    cells = {result.case[0].headings: _format_cell(result) for result in report.results if len(result.case) == 1}
+    for result in report.advisories:
+        cells[result.case[0].headings] = _format_cell(result) if result.right else Text("warning", "yellow")
+    if cells:
+        yield _build_table(cells)
+    for result in report.wrong:
+        yield from _list_case_lines(result, report)
+    yield from (Text(f"\n{note}", "yellow") for note in report.notes)
+    yield Text()
+
+
+def _list_application_lines(report: Report, width: int) -> Iterator[Text]:
+    verdict = state_verdict(report)
+    yield Text(verdict.text, f"bold {_STYLES[verdict.tone]}")
+    if qualification := " ".join(qualify_verdict(report)):
+        yield Text(strip_control_codes(qualification))
+    for result in report.wrong:
+        yield from _list_case_lines(result, report)
+    for risk in report.risks:
+        yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
+    # The wrong cases are described above, so the list of cases is printed only if some case is not wrong.
+    if len(report.results) > len(report.wrong):
+        yield Text()
+        yield from _list_cases(report, width)
+    for note in report.notes:
+        yield Text.assemble("\n", ("warning:", "yellow"), " ", note)
+    yield Text()
+    yield from map(Text, _list_coverage_lines(report))
+
+
+def _list_coverage_lines(report: Report) -> list[str]:
+    """Return the lines that say what the trial has judged, and what it has not tried.
+
+    If a case is wrong, a single line refers to the other report formats instead, since a long list would push the loss
+    off the screen.
+    """
+    if report.coverage is None:
+        return []
+    if report.wrong:
+        return ["not tried: other causes of losses, which --html and --format json list"]
+    return [*report.coverage.describe_extent(), *(f"not tried: {line}" for line in report.coverage.omissions)]
+
+
+def _list_case_lines(result: Result, report: Report) -> Iterator[Text]:
+    yield Text()
+    yield Text(f"{result.name}: {describe_result(result)}", "red")
+    output_lines = [Text(f"  {line}", "dim") for line in label_last_lines(result.output)]
+    if result.delivery is None:
+        yield from (Text(f"  {line}", "dim") for line in result.difference[:MAX_SHOWN_ITEMS])
+        yield from output_lines
+    else:
+        # The findings and their cause come last, where a terminal still shows them.
+        yield Text(f"  the case: {result.description}")
+        yield from (Text(f"  {line}") for line in result.timeline_lines)
+        yield from output_lines
+        yield from (Text(f"  {line}", "bold") for line in result.difference)
+        yield from (Text(f"  {line}") for line in result.cause_lines)
+    if not report.is_function:
+        yield from (Text(f"  {line}") for line in list_rerun_lines(result))
+
+
+def _list_cases(report: Report, width: int) -> Iterator[Text]:
+    """Yield a line for each case, with its result, its description and its name.
+
+    If the lines do not fit into ``width``, each name gets a second line, so that it stays whole and can be copied.
+    """
+    labels = [label_result(result, report) for result in report.results]
+    label_width = max(len(label.text) for label in labels) + _GAP
+    text_width = max(len(explain_case(result)) for result in report.results) + _GAP
+    fits = label_width + text_width + max(len(result.name) for result in report.results) <= width
+    for label, result in zip(labels, report.results, strict=True):
+        text = explain_case(result)
+        text = text.ljust(text_width) if fits else f"{text}\n{' ' * label_width}"
+        yield Text.assemble((label.text.ljust(label_width), _STYLES[label.tone]), text, (result.name, "dim"))
+
+
+def _build_table(cells: dict[tuple[str, str], Text]) -> Table:
+    points = dict.fromkeys(point for point, _ in cells)
+    faults = dict.fromkeys(fault for _, fault in cells)
+    table = Table(box=None, pad_edge=False, padding=(0, _GAP, 0, 0))
+    for heading in ("request", *faults):
+        table.add_column(heading, no_wrap=True)
+    for point in points:
+        table.add_row(Text(point), *(cells.get((point, fault), "") for fault in faults))
+    return table
+
+
+def _format_cell(result: Result) -> Text:
+    if not result.is_counted:
+        return Text(result.shown, "dim")
+    return Text(result.shown, "green" if result.right else "red")
