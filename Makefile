@@ -30,7 +30,7 @@ DEBIAN_TESTS := tests/unit/test_regular_expressions.py tests/unit/security tests
 	tests/unit/tools/test_every_program.py
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
-NATIVE  := kafkaproto/native/_native.abi3.so
+NATIVE  := kafkaproto/backends/native/_native.abi3.so
 
 # Empty where no interpreter is new enough. Each is run, since a name on the path need not work.
 find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python3.11 python; do \
@@ -97,7 +97,7 @@ $(READY): $(SERVE_READY)
 	@touch $@
 
 # Where it can't be built there is no such file, so that each target tries again.
-$(NATIVE): $(wildcard kafkaproto/native/*.[ch]) scripts/native/compiling.py | $(SERVE_READY)
+$(NATIVE): $(wildcard kafkaproto/backends/native/*.[ch]) scripts/native/compiling.py | $(SERVE_READY)
 	@$(BIN)/python -m scripts.native
 
 # $(call install,DIRECTORY,PACKAGES): install one target's packages into their own directory.

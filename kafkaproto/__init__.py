@@ -27,6 +27,7 @@ import importlib as _importlib
 import typing as _typing
 
 if _typing.TYPE_CHECKING:
+    from kafkaproto.backends.native import backend as backend
     from kafkaproto.bundled import decode as decode
     from kafkaproto.bundled import decode_prefix as decode_prefix
     from kafkaproto.bundled import decode_request as decode_request
@@ -50,7 +51,6 @@ if _typing.TYPE_CHECKING:
     from kafkaproto.messages.base import Message as Message
     from kafkaproto.messages.base import Struct as Struct
     from kafkaproto.messages.base import UnknownTag as UnknownTag
-    from kafkaproto.native import backend as backend
     from kafkaproto.protocol.frames import Request as Request
     from kafkaproto.protocol.frames import Response as Response
     from kafkaproto.sets import SchemaSet as SchemaSet
@@ -71,7 +71,7 @@ _HOME = {
     "UnknownMessageError": "kafkaproto.errors",
     "UnknownTag": "kafkaproto.messages.base",
     "UnsupportedVersionError": "kafkaproto.errors",
-    "backend": "kafkaproto.native",
+    "backend": "kafkaproto.backends.native",
     "decode": "kafkaproto.bundled",
     "decode_prefix": "kafkaproto.bundled",
     "decode_request": "kafkaproto.bundled",

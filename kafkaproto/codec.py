@@ -20,14 +20,14 @@ from collections.abc import Callable, Mapping
 from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
+from kafkaproto.backends.native import backend
 from kafkaproto.errors import DecodeError, Location, Refused
 from kafkaproto.layout.nodes import Layout
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.native import backend
 
 if TYPE_CHECKING:
-    from kafkaproto.native import _native
-    from kafkaproto.reference.codec import ReferenceCodec
+    from kafkaproto.backends.native import _native
+    from kafkaproto.backends.reference.codec import ReferenceCodec
 
 H = TypeVar("H")
 
@@ -63,14 +63,14 @@ class Codec:
         """The C codec, if available."""
         if backend == "pure":
             return None
-        from kafkaproto.native.program import program
+        from kafkaproto.backends.native.program import program
 
         return program(self.layout, self.classes)
 
     @cached_property
     def compiled_read(self) -> Read:
         """The reader in compiled Python, or the reference reader if the layout can't be compiled."""
-        from kafkaproto.compiler.functions import reader
+        from kafkaproto.backends.compiler.functions import reader
 
         return reader(self.layout, self.classes) or self.reference.decode
 
@@ -80,14 +80,14 @@ class Codec:
 
         It may raise any error for unknown tags, and for unexpected types.
         """
-        from kafkaproto.compiler.functions import writer
+        from kafkaproto.backends.compiler.functions import writer
 
         return writer(self.layout, self.classes) or self.reference.encode
 
     @cached_property
     def reference(self) -> ReferenceCodec:
         """The reference codec, which imports the construct library."""
-        from kafkaproto.reference.codec import ReferenceCodec
+        from kafkaproto.backends.reference.codec import ReferenceCodec
 
         return ReferenceCodec(self.layout, self.message)
 
@@ -112,7 +112,7 @@ class Codec:
         return self.native.from_json if self.native else self._compile_json(to_json=False)
 
     def _compile_json(self, *, to_json: bool) -> Callable[[Any], Any]:
-        from kafkaproto.compiler.json_functions import json_converter
+        from kafkaproto.backends.compiler.json_functions import json_converter
 
         return json_converter(self.layout, self.classes, to_json=to_json)
 
@@ -159,10 +159,10 @@ def frame_reader(header: Codec, body: Codec, holder: type[H]) -> Callable[[bytes
     """
     classes = (header.classes, body.classes)
     if backend == "native":
-        from kafkaproto.native import program
+        from kafkaproto.backends.native import program
 
         return program.frame_reader(header.layout, body.layout, classes, holder).decode_frame
-    from kafkaproto.compiler import functions
+    from kafkaproto.backends.compiler import functions
 
     return functions.frame_reader(header.layout, body.layout, classes, holder) or _reject
 
@@ -176,7 +176,7 @@ def any_request_reader(
     may add readers later. A frame that has no reader, or that its reader rejects, is passed to ``otherwise``.
     """
     if backend == "native":
-        from kafkaproto.native import _native
+        from kafkaproto.backends.native import _native
 
         return _native.Requests(readers, otherwise).decode
 
@@ -207,10 +207,10 @@ def frame_writer(header: Codec, body: Codec, values: Mapping[str, str]) -> Calla
 
     classes = (header.classes, body.classes)
     if backend == "native":
-        from kafkaproto.native import program
+        from kafkaproto.backends.native import program
 
         return program.frame_writer(header.layout, body.layout, classes, values).encode_frame
-    from kafkaproto.compiler import functions
+    from kafkaproto.backends.compiler import functions
 
     return functions.frame_writer(header.layout, body.layout, classes, values) or _reject
 

@@ -18,10 +18,10 @@ import uuid
 from collections.abc import Mapping
 from typing import Any, TypeVar
 
+from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaproto.errors import EncodeError, JsonFormError
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 JsonValue = None | bool | int | float | str | list["JsonValue"] | dict[str, "JsonValue"]
 
@@ -49,8 +49,8 @@ class JsonForm:
 
     def __init__(self, layout: nodes.Layout, message: type[Message]) -> None:
         # Imported late, because the reference codec loads construct.
-        from kafkaproto.reference.objects import Writer
-        from kafkaproto.reference.tag_section import TAGGED
+        from kafkaproto.backends.reference.objects import Writer
+        from kafkaproto.backends.reference.tag_section import TAGGED
 
         self.layout = layout
         self._tag_section_key = TAGGED

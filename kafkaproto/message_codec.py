@@ -17,9 +17,9 @@ from kafkaproto.schema.definitions import Definitions
 from kafkaproto.schema.model import MessageKind, MessageSchema
 
 if TYPE_CHECKING:
+    from kafkaproto.backends.native import _native
     from kafkaproto.explanation.rows import Explanation
     from kafkaproto.jsonform import JsonForm, JsonValue
-    from kafkaproto.native import _native
 
 M = TypeVar("M", bound=Message)
 

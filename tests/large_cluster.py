@@ -8,7 +8,7 @@ import uuid
 from itertools import islice
 
 from kafkaproto import messages
-from kafkaproto.constants import (
+from kafkaproto.common.constants import (
     METADATA_PARTITION,
     AclOperation,
     AclPermission,

@@ -1,6 +1,6 @@
 """Writes a metadata directory with any records, including those that the mock would not write."""
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.kraft.metadata import bootstrap
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch

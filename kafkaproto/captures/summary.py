@@ -17,7 +17,8 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC, METADATA_TOPIC_ID
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import TopicRecord
 from kafkaproto.messages.base import ZERO_UUID, Message, Struct
@@ -27,9 +28,8 @@ from kafkaproto.records.batch import COMPRESSION_MASK, HEADER, MAGIC, RecordBatc
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.errors import BatchCutShortError, BatchError
 from kafkaproto.schema.model import ArrayType, FieldSpec, MessageSchema, Primitive, StructType
-from kafkaproto.secrets import HIDDEN, hides_alone
+from kafkaproto.schema.secrets import HIDDEN, hides_alone
 from kafkaproto.sets import SchemaSet
-from kafkaproto.uuids import uuid_to_text
 
 _MAX_ELEMENTS = 3
 """The number of array elements, and of errors, that are shown."""

@@ -50,7 +50,7 @@ from kafkaproto.client.errors import (
 )
 from kafkaproto.client.sasl_mechanisms import PasswordCredentials, SaslCredentials, TokenCredentials
 from kafkaproto.client.views import ApiRange, ClusterDescription, Decommission, Node, NodeApiVersions
-from kafkaproto.constants import (
+from kafkaproto.common.constants import (
     AclOperation,
     AclPermission,
     AclResourceType,

@@ -9,7 +9,7 @@ from typing import TypeVar
 
 from kafkaproto.client.argument_types import Converter
 from kafkaproto.client.errors import ConfigError
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 
 E = TypeVar("E", bound=IntEnum)
 

@@ -15,7 +15,7 @@ from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError, OutcomeUnknownError
 from kafkaproto.client.item_calls import ItemAdmin, find_error
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,

@@ -21,7 +21,7 @@ from kafkaproto.client.router import R
 from kafkaproto.client.thread_bridge import Asyncio
 from kafkaproto.client.topic_views import NewTopic, TopicDescription
 from kafkaproto.client.views import ClusterDescription, Decommission, Node, NodeApiVersions
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages.base import Message
 
 

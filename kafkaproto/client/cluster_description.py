@@ -8,7 +8,7 @@ from operator import attrgetter
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, NotReadyError, UnsupportedByServerError, WrongRoleError
 from kafkaproto.client.views import ClusterDescription, Node
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse, MetadataRequest, MetadataResponse
 from kafkaproto.protocol.api_keys import ApiKey
 

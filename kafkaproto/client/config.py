@@ -13,7 +13,7 @@ from kafkaproto.client.argument_types import Converter, convert_fields
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.librdkafka_names import add_java_names
 from kafkaproto.client.sasl_mechanisms import SaslCredentials
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import AddressMap, AddressMappings
 
 _INT32_MAX: Final = 2**31 - 1

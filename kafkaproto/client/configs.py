@@ -22,7 +22,7 @@ from kafkaproto.client.cluster_description import BROKERS, is_broker
 from kafkaproto.client.config import format_value
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ConfigError, ProtocolError, UnsupportedByServerError
-from kafkaproto.constants import ConfigOperation, ConfigResourceType, ConfigSource
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -67,7 +67,7 @@ class _RedactedRepr:
     __slots__ = ()
 
     def __repr__(self) -> str:
-        from kafkaproto.secrets import HIDDEN, is_open
+        from kafkaproto.schema.secrets import HIDDEN, is_open
 
         # Every subclass is a dataclass, which the type checker can't know.
         values = {field.name: getattr(self, field.name) for field in fields(self)}  # type: ignore[arg-type]
@@ -132,14 +132,14 @@ def _to_resource(resource: Resource | str) -> Resource:
 
 def select_secret_names(names: Iterable[str], resource_type: ConfigResourceType) -> set[str]:
     """Return the names of the sensitive and unknown configs among these."""
-    from kafkaproto.secrets import is_open
+    from kafkaproto.schema.secrets import is_open
 
     return {name for name in names if not is_open(name, resource_type)}
 
 
 def redact_values(text: str, values: Iterable[str | None]) -> str:
     """Redact the secret values that a server's error message repeats."""
-    from kafkaproto.secrets import HIDDEN
+    from kafkaproto.schema.secrets import HIDDEN
 
     secrets = {value for value in values if value and value in text}
     # A value may be a prefix of another, so the longest is hidden first.

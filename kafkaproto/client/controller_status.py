@@ -20,7 +20,7 @@ from kafkaproto.client.fetching_brokers import explains_fetches, read_roles, sel
 from kafkaproto.client.metadata_lag import wait_for_metadata
 from kafkaproto.client.quorum import QuorumAdmin
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import UnregisterControllerRequest
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION

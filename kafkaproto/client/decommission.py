@@ -26,6 +26,7 @@ from kafkaproto.client.errors import (
 from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.registrations import RegistrationReader, Registrations, get_feature_ranges
 from kafkaproto.client.views import Decommission, NodeApiVersions
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,
@@ -38,7 +39,6 @@ from kafkaproto.messages.register_controller_record import ControllerFeature
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER, METADATA_VERSION, RELEASES, release_facts
-from kafkaproto.uuids import random_uuid
 
 SILENCE_S = 10.0
 """How long the target must go without fetching. A running controller fetches at least twice a second."""

@@ -33,7 +33,7 @@ from kafkaproto.client.node_probe import ask_node
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
 from kafkaproto.client.registrations import Registrations
-from kafkaproto.constants import PROCESS_ROLES, STATIC_VOTERS, SecurityProtocol
+from kafkaproto.common.constants import PROCESS_ROLES, STATIC_VOTERS, SecurityProtocol
 from kafkaproto.messages import RegisterBrokerRecord
 from kafkaproto.messages.register_controller_record import ControllerEndpoint
 from kafkaproto.protocol.addresses import Address

@@ -16,7 +16,7 @@ from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import check
 from kafkaproto.client.errors import AdminError, UnsupportedByServerError
 from kafkaproto.client.views import NodeApiVersions
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.releases import KRAFT_VERSION

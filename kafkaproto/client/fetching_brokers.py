@@ -14,7 +14,7 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.node_configs import read_own_setting
 from kafkaproto.client.quorum_info import Replica
-from kafkaproto.constants import PROCESS_ROLES
+from kafkaproto.common.constants import PROCESS_ROLES
 from kafkaproto.messages import RegisterBrokerRecord
 from kafkaproto.protocol.addresses import Address
 

@@ -27,14 +27,14 @@ from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import ask_node, select_source
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.views import Node
-from kafkaproto.config.values import whole_number
-from kafkaproto.constants import (
+from kafkaproto.common.constants import (
     DEFAULT_MIN_INSYNC_REPLICAS,
     METADATA_TOPIC,
     MIN_INSYNC_REPLICAS,
     ConfigResourceType,
     ConfigSource,
 )
+from kafkaproto.config.values import whole_number
 from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, BrokerValues, MinIsrChange, Value, predict_min_isr
 from kafkaproto.kraft.metadata import configs
 from kafkaproto.messages import (

@@ -9,7 +9,7 @@ from collections.abc import Iterable
 
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError, WrongNodeError
-from kafkaproto.constants import PROCESS_ROLES, STATIC_VOTERS, ConfigResourceType
+from kafkaproto.common.constants import PROCESS_ROLES, STATIC_VOTERS, ConfigResourceType
 from kafkaproto.messages import DescribeConfigsRequest, DescribeConfigsResponse
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult

@@ -16,7 +16,7 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, ConnectionClosedError, ConnectionLostError, WrongNodeError
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.views import NodeApiVersions
-from kafkaproto.constants import STATIC_VOTERS, ConfigSource
+from kafkaproto.common.constants import STATIC_VOTERS, ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address, parse_voter
 

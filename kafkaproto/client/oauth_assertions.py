@@ -13,9 +13,9 @@ from typing import Any
 
 from kafkaproto.client.errors import SaslError
 from kafkaproto.client.oauth_values import TokenFile, parse_secret_path, read_count, read_flag, read_secret_file
+from kafkaproto.common.text_files import TextFileError, parse_json
 from kafkaproto.config.values import ConfigError
 from kafkaproto.security.store_files import get_setting
-from kafkaproto.text_files import TextFileError, parse_json
 
 _PREFIX = "sasl.oauthbearer.assertion."
 _FILE = _PREFIX + "file"

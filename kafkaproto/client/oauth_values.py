@@ -9,10 +9,10 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kafkaproto.client.errors import SaslError
+from kafkaproto.common.text_files import read_text_file
 from kafkaproto.config.values import ConfigError, whole_number
 from kafkaproto.security.bearer_tokens import TOKEN_PATTERN
 from kafkaproto.security.store_files import get_setting
-from kafkaproto.text_files import read_text_file
 
 _MIN_PASTED_CHARACTERS = 64
 """No signed JWT or private key is shorter. Neither begins with a slash."""

@@ -17,7 +17,7 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, NotReadyError, ProtocolError
 from kafkaproto.client.quorum import QuorumAdmin
 from kafkaproto.client.raft_fetch import check_log_permission, get_partition, send_fetch
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, TopicSnapshot
 from kafkaproto.messages.fetch_snapshot_request import SnapshotId as WireSnapshotId

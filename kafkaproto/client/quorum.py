@@ -18,6 +18,7 @@ from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     AddRaftVoterResponse,
@@ -27,7 +28,6 @@ from kafkaproto.messages import (
 from kafkaproto.messages.add_raft_voter_request import Listener
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.uuids import uuid_from_text
 
 NO_DIRECTORY = ZERO_UUID
 """The directory id of a replica whose directory the quorum does not know."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import ProtocolError
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.messages.describe_quorum_response import Listener as WireListener

@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, NoLeaderError, ProtocolError, UnsupportedByServerError
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from kafkaproto.messages.fetch_response import PartitionData

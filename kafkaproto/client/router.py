@@ -47,7 +47,7 @@ from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
 from kafkaproto.client.version_choice import choose_version
 from kafkaproto.client.views import ClusterDescription, Node
 from kafkaproto.client.write_journal import SETUP_APIS, find_written_api
-from kafkaproto.event_loops import require_trio
+from kafkaproto.common.event_loops import require_trio
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode

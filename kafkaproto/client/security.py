@@ -17,8 +17,8 @@ from kafkaproto.client.sasl_mechanisms import (
     PasswordCredentials,
     SaslCredentials,
 )
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import SecurityProtocol
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import LoginModule, jaas_from_environment, name_class, parse_jaas
 from kafkaproto.security.store_files import get_setting

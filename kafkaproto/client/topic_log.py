@@ -11,7 +11,7 @@ from kafkaproto.client.committed_batches import read_committed
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.topic_states import TopicState
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import ConfigRecord, PartitionRecord, RemoveTopicRecord, TopicRecord
 from kafkaproto.messages.base import Message

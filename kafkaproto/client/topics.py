@@ -14,7 +14,7 @@ from kafkaproto.client.item_calls import find_error, order_by_name
 from kafkaproto.client.topic_history import TopicHistoryAdmin
 from kafkaproto.client.topic_states import TopicState, judge_creation, judge_deletion, judge_growth
 from kafkaproto.client.topic_views import NewTopic, TopicDescription, convert_topic
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     CreatePartitionsRequest,
     CreatePartitionsResponse,

@@ -36,12 +36,12 @@ from os import PathLike
 from pathlib import Path
 from typing import Literal, TypeAlias, cast, get_args
 
+from kafkaproto.common.text_files import TextFileError, parse_toml, read_text_file
 from kafkaproto.config import validators
 from kafkaproto.config.constraint_tables import TableReader
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import ConfigError, ConfigType, text_of
-from kafkaproto.text_files import TextFileError, parse_toml, read_text_file
 
 Resource: TypeAlias = Literal["broker", "topic"]
 

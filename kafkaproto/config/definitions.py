@@ -16,7 +16,7 @@ from typing import Final, TypeAlias
 from kafkaproto.config.validators import DistinctEntries, Validator, rejects
 from kafkaproto.config.values import ConfigError, ConfigType, ConfigValue, Password, parse_value, text_of
 from kafkaproto.schema.config_facts import listener_suffix
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 
 __all__ = [
     "NO_DEFAULT",

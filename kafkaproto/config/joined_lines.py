@@ -9,11 +9,11 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.providers import remove_placeholders
 from kafkaproto.config.values import ConfigType
-from kafkaproto.constants import SecurityProtocol
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 
 _END_OF_DOTTED_NAME = r"[a-z0-9]\.[a-z][\w-]*+"
 _ASSIGNMENT = re.compile(rf"(?:{_END_OF_DOTTED_NAME}|[A-Z0-9]_[A-Z0-9]++)\s*=")

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 
+from kafkaproto.common.constants import LISTENER_PREFIX, SecurityProtocol
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import LISTENER_PREFIX, SecurityProtocol
 from kafkaproto.protocol.addresses import Address
 
 LISTENERS = "listeners"

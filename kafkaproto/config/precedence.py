@@ -10,12 +10,12 @@ import posixpath
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kafkaproto.common.constants import LISTENER_PREFIX, SecurityProtocol
 from kafkaproto.config import node_listeners
 from kafkaproto.config.builtin import get_broker_default, synonyms
 from kafkaproto.config.effective import EffectiveValue, find_effective_value
 from kafkaproto.config.node_listeners import build_config_prefix, split_list
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
-from kafkaproto.constants import LISTENER_PREFIX, SecurityProtocol
 from kafkaproto.schema.config_facts import listener_suffix
 
 CLIENT_AUTH = "ssl.client.auth"

@@ -12,9 +12,9 @@ from collections.abc import Callable, Iterator, Mapping
 from pathlib import Path
 from typing import NamedTuple
 
+from kafkaproto.common.properties import entries
+from kafkaproto.common.text_files import read_text_file
 from kafkaproto.config.values import TRIMMED, ConfigError
-from kafkaproto.properties import entries
-from kafkaproto.text_files import read_text_file
 
 PROVIDERS = "config.providers"
 

@@ -7,13 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from kafkaproto.common.constants import PROCESS_ROLES
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.limits import get_limits
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, split_list
 from kafkaproto.config.node_rules import validate_node
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER
 from kafkaproto.config.values import ConfigType, whole_number
-from kafkaproto.constants import PROCESS_ROLES
 
 Repair = Mapping[str, str | None]
 """Maps a config name to its new value, or to ``None`` to remove the config. It is empty if there is no correction."""

@@ -1,6 +1,6 @@
 """Hides secret values, such as sensitive configs, in protocol messages.
 
-``kafkaproto.secrets`` defines the secret names and fields. This module applies them to message objects.
+``kafkaproto.schema.secrets`` defines the secret names and fields. This module applies them to message objects.
 
 A ``form`` is the same message in Kafka's JSON form, as dicts and lists. `hide_in_form` changes it in place.
 """
@@ -11,7 +11,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.secrets import HIDDEN, hides_alone, is_open, may_hold_secrets, secret_of, shown
+from kafkaproto.schema.secrets import HIDDEN, hides_alone, is_open, may_hold_secrets, secret_of, shown
 
 if TYPE_CHECKING:
     from kafkaproto.jsonform import JsonValue

@@ -7,12 +7,12 @@ from collections.abc import Mapping
 from os import PathLike
 from pathlib import Path
 
-from kafkaproto import properties
+from kafkaproto.common import properties
+from kafkaproto.common.text_files import TextFileError, decode_bytes, read_small_file, read_text_file
 from kafkaproto.config.builtin import broker_configs
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, text_of
-from kafkaproto.text_files import TextFileError, decode_bytes, read_small_file, read_text_file
 
 _KAFKA_ENCODING = "ISO-8859-1"
 _SEPARATOR = re.compile(r"[\s=:]")

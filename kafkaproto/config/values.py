@@ -13,7 +13,7 @@ from enum import Enum
 from typing import TypeAlias
 
 from kafkaproto.errors import KafkaProtoError
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 
 STRICT_LISTS = "4.2"
 """The first release that checks a list for empty and repeated entries while it parses the configs (KIP-1161)."""

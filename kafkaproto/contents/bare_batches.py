@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from contextlib import suppress
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.contents.expand import build_batch_reader
 from kafkaproto.contents.metadata_detection import is_metadata_log, may_be_secret_metadata
 from kafkaproto.explanation.rows import Explanation

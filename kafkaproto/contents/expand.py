@@ -14,7 +14,7 @@ from itertools import islice
 from typing import NamedTuple
 from uuid import UUID
 
-from kafkaproto.constants import ASSIGNMENT, METADATA_TOPIC, METADATA_TOPIC_ID, SUBSCRIPTION
+from kafkaproto.common.constants import ASSIGNMENT, METADATA_TOPIC, METADATA_TOPIC_ID, SUBSCRIPTION
 from kafkaproto.contents import messages
 from kafkaproto.contents.batches import BatchReader, Screen
 from kafkaproto.errors import DecodeError, KafkaProtoError

@@ -13,7 +13,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from functools import lru_cache
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import get_outline
 from kafkaproto.explanation.reading import build_leftover_error, find_end, iter_rows

@@ -13,7 +13,7 @@ from kafkaproto.protocol.prefixes import METADATA_FRAME_VERSION, decode_metadata
 from kafkaproto.records.batch import iter_batches
 from kafkaproto.records.errors import BatchError
 from kafkaproto.records.record import Record
-from kafkaproto.secrets import may_hold_secrets
+from kafkaproto.schema.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
 
 _SAMPLED_RECORDS = 1000

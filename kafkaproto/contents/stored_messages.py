@@ -9,7 +9,7 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kafkaproto.constants import CONSUMER_MESSAGES, TOPIC_NAME_PATTERN
+from kafkaproto.common.constants import CONSUMER_MESSAGES, TOPIC_NAME_PATTERN
 from kafkaproto.contents.messages import INT16_BYTES, build_message_rows, read_consumer_version
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import get_outline
@@ -17,7 +17,7 @@ from kafkaproto.explanation.reading import build_leftover_error, find_end
 from kafkaproto.explanation.rows import Explanation
 from kafkaproto.messages.base import Message
 from kafkaproto.schema.model import MessageKind, MessageSchema
-from kafkaproto.secrets import may_hold_secrets
+from kafkaproto.schema.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
 
 _OTHER_VERSIONED_MESSAGES = frozenset({"AbortedTxn", "DefaultPrincipalData", "EndTxnMarker", "ProducerSnapshot"})

@@ -17,7 +17,7 @@ from kafkaproto.explanation.streams import gather_rows
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol import frames
 from kafkaproto.schema.model import MessageSchema
-from kafkaproto.secrets import may_hold_secrets
+from kafkaproto.schema.secrets import may_hold_secrets
 
 _REQUEST_HEAD = struct.Struct(">6xH4xh")
 """The length prefix and a request header's fixed fields, of which the version and the client id's length are read."""

@@ -11,13 +11,13 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import Any
 
+from kafkaproto.backends.reference.tree import construct_of
 from kafkaproto.explanation.shortcuts import Shortcut, build_shortcut
 from kafkaproto.explanation.types import TypeTable
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve
-from kafkaproto.reference.tree import construct_of
 from kafkaproto.schema.model import MessageSchema
-from kafkaproto.secrets import Secret, secret_of
+from kafkaproto.schema.secrets import Secret, secret_of
 
 
 @dataclass(slots=True)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Generator, Iterable, Iterator
 
+from kafkaproto.backends.reference.primitives import ConstructBase, Fault, Input, parse_at
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import Outline
 from kafkaproto.explanation.rows import Kind, Row, make_row
@@ -20,7 +21,6 @@ from kafkaproto.explanation.tracing import (
     name_elements,
 )
 from kafkaproto.layout import nodes
-from kafkaproto.reference.primitives import ConstructBase, Fault, Input, parse_at
 
 _NO_TAGS = b"\0"
 

@@ -10,11 +10,11 @@ from dataclasses import dataclass, replace
 from enum import Enum
 from typing import Any
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.streams import RowStream, find_rows_end, summarize_rows
 from kafkaproto.jsonform import JsonValue
-from kafkaproto.secrets import HIDDEN
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.schema.secrets import HIDDEN
 
 Value = None | bool | int | float | str | bytes | uuid.UUID
 

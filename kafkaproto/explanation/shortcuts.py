@@ -11,7 +11,7 @@ import uuid
 from collections.abc import Callable
 from typing import Any
 
-from kafkaproto.compiler.source import CODES
+from kafkaproto.backends.compiler.source import CODES
 from kafkaproto.layout import nodes
 
 Reading = tuple[Any, int, int]

@@ -12,10 +12,10 @@ import re
 import uuid
 from collections.abc import Callable, Iterator, Sequence
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, float_text
 from kafkaproto.explanation.table import GAP, Block, Cells, Line, Segment, render_plain_table, render_table
-from kafkaproto.secrets import HIDDEN
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.schema.secrets import HIDDEN
 
 RAW_SHOWN = 8
 """The number of bytes shown per row, unless the view is ``full``."""

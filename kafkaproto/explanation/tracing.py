@@ -15,6 +15,8 @@ from enum import IntEnum
 from itertools import repeat
 from typing import Any
 
+from kafkaproto.backends.reference.primitives import Fault, Input, Sized, attribute_path, parse_at
+from kafkaproto.backends.reference.tag_section import Tag, TagHistory
 from kafkaproto.errors import DecodeError
 from kafkaproto.explanation.outlines import Outline, build_outline
 from kafkaproto.explanation.rows import Kind, Row, Value, make_row
@@ -22,9 +24,7 @@ from kafkaproto.layout import nodes
 from kafkaproto.layout.varints import write_varint
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.reference.primitives import Fault, Input, Sized, attribute_path, parse_at
-from kafkaproto.reference.tag_section import Tag, TagHistory
-from kafkaproto.secrets import may_hold_secrets
+from kafkaproto.schema.secrets import may_hold_secrets
 
 
 def _map_numbers_to_names(enum: type[IntEnum]) -> Mapping[Value, str]:

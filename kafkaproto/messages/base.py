@@ -63,7 +63,7 @@ class Struct:
         Long byte strings show only their length, and secrets are ``[hidden]``.
         """
         # This is imported late, because only programs that print messages need it.
-        from kafkaproto.secrets import HIDDEN, hides_alone, may_be_in
+        from kafkaproto.schema.secrets import HIDDEN, hides_alone, may_be_in
 
         def get_sibling(name: str) -> object:
             return getattr(self, name, None)

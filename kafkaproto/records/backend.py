@@ -9,14 +9,14 @@ from __future__ import annotations
 import struct
 from typing import TYPE_CHECKING, TypeVar
 
+from kafkaproto.backends.native import backend
 from kafkaproto.errors import Refused
-from kafkaproto.native import backend
 from kafkaproto.records import record_decoder
 from kafkaproto.records.compression import COMPRESSORS, DECOMPRESSORS
 from kafkaproto.records.record import Header, Record
 
 if TYPE_CHECKING:
-    from kafkaproto.native import _native
+    from kafkaproto.backends.native import _native
 
 _Batch = TypeVar("_Batch")
 P = TypeVar("P")
@@ -54,7 +54,7 @@ def _count_records(data: bytes, position: int, /) -> tuple[int, int]:
 
 
 if backend == "native":
-    from kafkaproto.native import _native
+    from kafkaproto.backends.native import _native
 
     _in_c = _native.Records(Record, Header)
     count_records = _native.count_records

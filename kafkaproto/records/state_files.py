@@ -20,13 +20,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import NamedTuple
 
-from kafkaproto import properties
+from kafkaproto.common import properties
+from kafkaproto.common.text_files import TextFileError, read_text_file
+from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.files import write_atomically
-from kafkaproto.text_files import TextFileError, read_text_file
-from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 META_PROPERTIES_FILE = "meta.properties"
 QUORUM_STATE_FILE = "quorum-state"

@@ -13,7 +13,7 @@ import uuid
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.voters_record import Endpoint, KRaftVersionFeature, Voter

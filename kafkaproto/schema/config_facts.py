@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Any
 
-from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
+from kafkaproto.common.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.schema.directories import BUNDLED_RELEASE, data_directory
 
 RELEASE = BUNDLED_RELEASE

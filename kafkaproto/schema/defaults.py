@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import uuid
 
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.schema.model import ArrayType, Default, DefaultForm, FieldType, Primitive, StructType
-from kafkaproto.uuids import uuid_from_text
 
 INT_BOUNDS: dict[Primitive, tuple[int, int]] = {
     Primitive.INT8: (-(2**7), 2**7 - 1),

@@ -7,9 +7,9 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import IO, TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.text_files import TextFileError, decode_text
 from kafkaproto.errors import SchemaError
 from kafkaproto.schema.limits import MAX_CHARACTERS, MAX_SOURCE_CHARACTERS, MAX_SOURCE_FIELDS
-from kafkaproto.text_files import TextFileError, decode_text
 
 if TYPE_CHECKING:
     import zipfile

@@ -12,9 +12,9 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from kafkaproto.common.text_files import read_text_file
 from kafkaproto.config.values import ConfigError
 from kafkaproto.security.system_properties import read_predefined_properties, read_system_properties
-from kafkaproto.text_files import read_text_file
 
 SETTING = "sasl.jaas.config"
 

@@ -16,10 +16,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.text_files import decode_bytes, read_small_file
 from kafkaproto.config.values import TRIMMED, ConfigError
 from kafkaproto.security import jks
 from kafkaproto.security.system_properties import read_system_properties
-from kafkaproto.text_files import decode_bytes, read_small_file
 
 if TYPE_CHECKING:
     from cryptography.hazmat.primitives.asymmetric.types import PrivateKeyTypes

@@ -237,7 +237,7 @@ class DiscreetParser(argparse.ArgumentParser):
 
 def _redact_values(message: str, arguments: Sequence[str]) -> str:
     """Hide the value of each ``name=value`` that the message quotes from the arguments."""
-    from kafkaproto.secrets import HIDDEN
+    from kafkaproto.schema.secrets import HIDDEN
 
     # An assignment is either a whole argument, or the value of an option, as in ``--add-config=name=value``.
     assignments = []

@@ -12,9 +12,9 @@ from functools import partial
 from pathlib import Path
 
 import kafkaproto
+from kafkaproto.backends.native import is_unwanted
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.binaries.java import find_java
-from kafkaproto.native import is_unwanted
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ import os
 import subprocess
 import sys
 
-from kafkaproto.native import is_unwanted
+from kafkaproto.backends.native import is_unwanted
 from scripts.native.compiling import BINARY, CannotBuildError, compile_native
 
 

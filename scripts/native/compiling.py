@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-BINARY = ROOT / "kafkaproto/native/_native.abi3.so"
+BINARY = ROOT / "kafkaproto/backends/native/_native.abi3.so"
 
 _FLAGS = ["-O3", "-fPIC", "-shared", "-fvisibility=hidden", "-Wall", "-Wextra", "-DPy_LIMITED_API=0x030B0000"]
 # On macOS a module must declare that it finds Python's functions in the process that loads it.

@@ -13,7 +13,7 @@ from hatchling.builders.hooks.plugin.interface import BuildHookInterface
 # Build backends don't have the project directory on their path.
 sys.path.insert(0, str(Path(__file__).resolve().parents[2]))
 
-from kafkaproto.native import is_unwanted
+from kafkaproto.backends.native import is_unwanted
 from scripts.native.compiling import BINARY, ROOT, CannotBuildError, compile_native
 
 

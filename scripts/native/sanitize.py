@@ -42,7 +42,7 @@ def main() -> int:
             "ASAN_OPTIONS": f"detect_leaks=0:handle_sigill=1:log_path={reports}/report",
         }
         # A build that cannot be loaded would silently leave the tests to the Python codec.
-        subprocess.run([sys.executable, "-c", "import kafkaproto.native._native"], env=environment, check=True)
+        subprocess.run([sys.executable, "-c", "import kafkaproto.backends.native._native"], env=environment, check=True)
         tests = subprocess.run([sys.executable, "-m", "pytest", *sys.argv[1:]], env=environment, check=False)
         report_files = list(reports.iterdir())
         for report in report_files:

@@ -14,7 +14,7 @@ import sysconfig
 import tempfile
 from pathlib import Path
 
-from kafkaproto.native import is_unwanted
+from kafkaproto.backends.native import is_unwanted
 from scripts.native.compiling import ROOT
 
 # The platform tag of each wheel, and Zig's name for that target. The numbers are the oldest versions of the C library

@@ -9,7 +9,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kafkaproto import Message, messages
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages.create_partitions_request import CreatePartitionsTopic
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource

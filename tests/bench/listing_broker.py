@@ -10,7 +10,7 @@ import threading
 import uuid
 
 from kafkaproto import messages
-from kafkaproto.constants import (
+from kafkaproto.common.constants import (
     METADATA_TOPIC,
     AclOperation,
     AclPermission,

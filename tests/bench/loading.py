@@ -20,7 +20,7 @@ from collections.abc import Iterator
 from itertools import islice
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_PARTITION, ConfigResourceType
+from kafkaproto.common.constants import METADATA_PARTITION, ConfigResourceType
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.messages import (

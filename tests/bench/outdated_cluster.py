@@ -9,7 +9,7 @@ import uuid
 from itertools import islice
 
 from kafkaproto import messages
-from kafkaproto.constants import METADATA_PARTITION, ConfigResourceType
+from kafkaproto.common.constants import METADATA_PARTITION, ConfigResourceType
 from kafkaproto.kraft.metadata import bootstrap
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.kraft.metadata.quorum import Voter

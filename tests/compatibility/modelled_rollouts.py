@@ -14,7 +14,7 @@ import pytest
 
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.metadata.features import MIGRATION
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade import Goal
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.situation import Situation

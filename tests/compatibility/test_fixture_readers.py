@@ -6,7 +6,7 @@ from pathlib import Path
 import jsonschema
 import pytest
 
-from kafkaproto.constants import CONSUMER_MESSAGES
+from kafkaproto.common.constants import CONSUMER_MESSAGES
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect.kafkaproto_command import main
 

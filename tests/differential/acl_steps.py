@@ -3,7 +3,7 @@
 import random
 from collections.abc import Sequence
 
-from kafkaproto.constants import AclPermission, PatternType
+from kafkaproto.common.constants import AclPermission, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
     DeleteAclsRequest,

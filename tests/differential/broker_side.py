@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import ApiVersionsRequest, DescribeQuorumRequest, MetadataRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData

@@ -8,7 +8,7 @@ from __future__ import annotations
 import random
 from collections.abc import Callable, Mapping, Sequence
 
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     AlterPartitionReassignmentsRequest,
     CreatePartitionsRequest,

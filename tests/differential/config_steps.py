@@ -11,7 +11,7 @@ import random
 import re
 from collections.abc import Mapping, Sequence
 
-from kafkaproto.constants import METADATA_TOPIC, ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import METADATA_TOPIC, ConfigOperation, ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     DescribeConfigsRequest,

@@ -13,7 +13,7 @@ Some requests are never generated:
 
 from collections.abc import Sequence
 
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.controller_rules.features import Cause
 from kafkaproto.messages import (
     AddRaftVoterRequest,

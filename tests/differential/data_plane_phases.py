@@ -5,7 +5,7 @@ unrelated ones.
 """
 
 from kafkaproto import messages
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
 from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig

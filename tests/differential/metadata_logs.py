@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from itertools import groupby
 
 import kafkaproto
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.kraft.metadata.log import Record
 from kafkaproto.messages.base import Message

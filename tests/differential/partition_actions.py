@@ -3,7 +3,7 @@
 import random
 from collections.abc import Iterable
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import (
     AlterPartitionReassignmentsRequest,

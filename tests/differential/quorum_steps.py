@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Callable
 from typing import Literal
 
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, METADATA_TOPIC, UpgradeType
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, METADATA_TOPIC, UpgradeType
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     ApiVersionsRequest,

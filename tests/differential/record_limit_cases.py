@@ -9,7 +9,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from kafkaproto import messages
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import alter_configs_request as legacy_configs
 from kafkaproto.messages import incremental_alter_configs_request as configs
 from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic

@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Callable
 from typing import NamedTuple
 
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.messages import (
     BrokerHeartbeatRequest,
     BrokerRegistrationRequest,

@@ -1,6 +1,6 @@
 """What the comparison with Kafka 3.9 and 4.0 excludes, in addition to `controller_exceptions`."""
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.release_changes import GROUP_CONFIGS
 from kafkaproto.messages import AlterConfigsRequest, UnregisterBrokerRequest
 from kafkaproto.protocol.api_keys import ApiKey

@@ -13,9 +13,9 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Any
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages.base import ZERO_UUID
-from kafkaproto.uuids import uuid_to_text
 
 CLOSED = "connection closed"
 Response = dict[str, Any] | str

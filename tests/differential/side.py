@@ -10,7 +10,8 @@ from typing import NamedTuple
 import pytest
 
 import kafkaproto
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages import (
     BrokerRegistrationRequest,
@@ -27,7 +28,6 @@ from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
-from kafkaproto.uuids import uuid_from_text
 from tests.differential.responses import CLOSED, Response, is_closed, normalize
 from tests.differential.steps import NO_DIRECTORY, NO_EPOCH, NODE_ID, Step, View
 from tests.interop.kafka_frames import exchange, receive_exactly

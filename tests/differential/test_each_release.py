@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import AlterClientQuotasRequest, IncrementalAlterConfigsRequest
 from kafkaproto.messages import alter_client_quotas_request as quotas
 from kafkaproto.messages import incremental_alter_configs_request as configs

@@ -19,13 +19,13 @@ import trio
 import trio.testing
 
 import kafkaproto
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import NoOpRecord
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.uuids import uuid_from_text
 from mockcontroller.controller.controller import Controller
 from mockcontroller.listener.server import Server
 from mockcontroller.options.listener_config import ListenerConfig

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import BrokerRegistrationChangeRecord, RegisterBrokerRecord
 from kafkaproto.records.entries import Entry, read_entries
 from kafkaproto.records.log import read_log

@@ -9,7 +9,7 @@ from contextlib import contextmanager
 from typing import Any
 
 import kafkaproto
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.messages import ControllerRegistrationRequest, UpdateFeaturesRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.controller_registration_request import Feature, Listener

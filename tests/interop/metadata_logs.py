@@ -8,7 +8,7 @@ import shutil
 import time
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.records.log import read_log
 from kafkaproto.records.segment import Recovery
 from kafkaproto.tools.inspect import dump_log

@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from datetime import UTC, datetime, timedelta
 
 from kafkaproto.client import AdminClient
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import (
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,

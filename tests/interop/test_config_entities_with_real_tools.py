@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.releases import NEWEST

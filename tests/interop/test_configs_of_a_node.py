@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import DescribeConfigsRequest, IncrementalAlterConfigsRequest
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource

@@ -11,7 +11,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Configs, Resource
 from kafkaproto.messages import ConfigRecord, FeatureLevelRecord
 from mockcontroller import MockController

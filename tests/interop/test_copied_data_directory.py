@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER

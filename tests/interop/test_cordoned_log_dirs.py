@@ -13,7 +13,7 @@ from typing import NamedTuple
 import pytest
 
 import kafkaproto
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import (
     BrokerHeartbeatRequest,
     BrokerHeartbeatResponse,

@@ -12,7 +12,7 @@ from typing import Literal
 
 import pytest
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.error_codes import ErrorCode

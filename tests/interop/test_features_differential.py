@@ -11,7 +11,7 @@ import random
 from collections.abc import Callable
 from typing import Any, NamedTuple
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.messages import (
     AllocateProducerIdsRequest,
     ApiVersionsRequest,

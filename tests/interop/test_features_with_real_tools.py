@@ -14,7 +14,7 @@ from collections.abc import Callable
 
 import pytest
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.messages import (
     ApiVersionsRequest,
     UpdateFeaturesRequest,

@@ -4,7 +4,7 @@ import pytest
 
 from kafkaproto.client import ConfigResourceType, Resource
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from tests.releases import NEWEST
 from tests.unit.tools.command_lines import run_line
 

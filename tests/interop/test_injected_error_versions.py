@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from kafkaproto import Message, SchemaSet
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import ApiVersionsRequest
 from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey

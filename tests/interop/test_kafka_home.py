@@ -10,7 +10,7 @@ from typing import NamedTuple
 import pytest
 
 from kafkaproto import messages
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.sets import SchemaSet
 from kafkaupgrade import Goal, check_cluster, inspect_cluster, render_json

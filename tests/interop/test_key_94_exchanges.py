@@ -13,7 +13,7 @@ from functools import partial
 import pytest
 
 import kafkaproto
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, get_measured_version, release_facts

@@ -13,7 +13,7 @@ from typing import Unpack
 
 import pytest
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.messages.base import UnknownTag
 from kafkaproto.messages.register_controller_record import ControllerEndpoint, ControllerFeature

@@ -12,7 +12,7 @@ from typing import NamedTuple
 import pytest
 
 import kafkaproto
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     DescribeQuorumRequest,

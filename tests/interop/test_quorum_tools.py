@@ -10,9 +10,9 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import VotersRecord
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
 from tests.releases import NEWEST

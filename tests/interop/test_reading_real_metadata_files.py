@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_PARTITION, METADATA_TOPIC_ID
 from kafkaproto.records.segment import segment_name
 from kafkaproto.records.snapshot import snapshots
 from kafkaproto.records.state_files import (

@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import METADATA_PARTITION, ConfigResourceType
+from kafkaproto.common.constants import METADATA_PARTITION, ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
     FeatureLevelRecord,

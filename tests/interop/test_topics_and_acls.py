@@ -20,8 +20,8 @@ from kafkaproto.client import (
     PatternType,
     UnsupportedByServerError,
 )
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse
-from kafkaproto.uuids import uuid_to_text
 
 from .real_kafka import RealCombined
 from .standard_authorizer import STANDARD_AUTHORIZER

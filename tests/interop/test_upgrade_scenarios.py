@@ -16,9 +16,9 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import RegisterControllerRecord, VotersRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster, MockController, MockOptions, running
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster, MakeMockController
 

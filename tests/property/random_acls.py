@@ -6,7 +6,7 @@ import random
 import uuid
 from typing import NamedTuple
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acls import Acl, AclPattern, Acls
 from kafkaproto.messages import RemoveAccessControlEntryRecord
 

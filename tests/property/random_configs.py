@@ -11,11 +11,11 @@ import uuid
 from collections.abc import Callable, Mapping
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import broker_configs, topic_configs
 from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigType
 from kafkaproto.config.validators import Check, at_least
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration, Brokers
 from kafkaproto.kraft.metadata.configs import Configs, Resource

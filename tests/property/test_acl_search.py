@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
 from kafkaproto.kraft.metadata.acls import Acl, AclPattern
 from tests.property.random_acls import random_acl, replay_acls

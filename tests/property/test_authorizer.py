@@ -7,7 +7,7 @@ from ipaddress import ip_address, ip_network
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, PatternType
 from kafkaproto.kraft.metadata.acls import Acl
 from mockcontroller.security import Requester, StandardAuthorizer
 from tests.property.random_acls import Question, random_acl, random_question, replay_acls

@@ -11,7 +11,7 @@ import pytest
 from kafkaproto.client import ConfigChange, NewTopic
 from kafkaproto.client import Resource as ClientResource
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import ConfigRecord
 from kafkaupgrade.planning.config_steps import plan_config_fixes

@@ -4,7 +4,7 @@ import random
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
 from kafkaproto.records.entries import metadata_batch
 from kafkaproto.schema.model import MessageKind

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import NamedTuple
 
 from kafkaproto import Struct
-from kafkaproto.compiler.json_functions import json_converter
+from kafkaproto.backends.compiler.json_functions import json_converter
 from kafkaproto.jsonform import JsonForm
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.seeding import SEED

@@ -6,7 +6,7 @@ import random
 
 import javaproperties
 
-from kafkaproto.properties import EscapeError, entries
+from kafkaproto.common.properties import EscapeError, entries
 from tests.seeding import SEED
 
 from .random_messages import ROUNDS

@@ -8,7 +8,7 @@ import kafkaproto
 from kafkaproto import KafkaProtoError, Struct
 from kafkaproto.client import Address, AdminClient, ClientConfig, ConnectionLostError
 from kafkaproto.client.version_choice import choose_version
-from kafkaproto.constants import BROKER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.model import MessageKind
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_message

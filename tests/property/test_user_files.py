@@ -14,6 +14,7 @@ from kafkaproto.captures.dump_errors import DumpError
 from kafkaproto.captures.dumps import read_dump
 from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.captures.pcap_reader import read_packets
+from kafkaproto.common.text_files import TextFileError, decode_text, parse_json, parse_toml
 from kafkaproto.config import ConfigError
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.contents.batches import BatchReader
@@ -24,7 +25,6 @@ from kafkaproto.records import Record, iter_batches
 from kafkaproto.schema.parse import parse_message
 from kafkaproto.security import jks
 from kafkaproto.security.jaas import parse_jaas_file
-from kafkaproto.text_files import TextFileError, decode_text, parse_json, parse_toml
 from kafkaproto.tools.inspect.capture_text import capture_lines
 from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
 from tests.seeding import SEED

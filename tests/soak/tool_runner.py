@@ -4,8 +4,8 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster
 from tests.unit.tools.in_process import run
 

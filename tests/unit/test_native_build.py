@@ -36,7 +36,7 @@ PyMODINIT_FUNC PyInit__native(void) { return PyModule_Create(&module); }
 """
 
 
-_PICK_PROGRAM = "from kafkaproto.native._native import pick; print(pick({index}))"
+_PICK_PROGRAM = "from kafkaproto.backends.native._native import pick; print(pick({index}))"
 _OUT_OF_BOUNDS_INDEX = 4
 _INVALID_READ_LINE = _SOURCE.splitlines().index("    long picked = numbers[PyLong_AsLong(index)];") + 1
 
@@ -55,7 +55,7 @@ class Checkout:
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
-        self.native = directory / "kafkaproto/native"
+        self.native = directory / "kafkaproto/backends/native"
         self.binary = self.native / "_native.abi3.so"
 
     def populate(self) -> None:
@@ -68,7 +68,7 @@ class Checkout:
         # These must be regular packages, or those of the real checkout would be found in their place.
         for package in ("kafkaproto", "scripts"):
             (directory / package / "__init__.py").touch()
-        shutil.copyfile(_ROOT / "kafkaproto/native/__init__.py", self.native / "__init__.py")
+        shutil.copyfile(_ROOT / "kafkaproto/backends/native/__init__.py", self.native / "__init__.py")
         for name in ("Makefile", "pyproject.toml", "requirements.lock", "requirements-serve.lock"):
             shutil.copyfile(_ROOT / name, directory / name)
         (directory / ".venv").mkdir()

@@ -14,8 +14,8 @@ import pytest
 
 from kafkaproto.captures.dump_errors import DumpError
 from kafkaproto.captures.escapes import parse_escaped_string
+from kafkaproto.common.text_files import parse_toml
 from kafkaproto.security.jaas import parse_jaas, parse_jaas_file
-from kafkaproto.text_files import parse_toml
 from kafkaupgrade.inspection.node_files.environment import parse_environment
 from kafkaupgrade.inspection.node_files.properties import identify_other_format, is_config_name
 from mockcontroller.security.principal_mapping import PrincipalRules

@@ -10,9 +10,9 @@ from __future__ import annotations
 import shlex
 import time
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse
 from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
-from kafkaproto.uuids import uuid_to_text
 
 from .apply_process import STATE_FILE
 from .node import SNAPSHOT_BYTES

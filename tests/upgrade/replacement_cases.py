@@ -8,7 +8,7 @@ from functools import partial
 
 from javaproperties import dumps
 
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from tests.releases import NEWEST_RELEASE
 
 from .node import BOOTSTRAP_SERVERS, BROKER, CONTROLLER, MIN_ISR, VOTERS

@@ -5,9 +5,9 @@ from __future__ import annotations
 import shutil
 from functools import partial
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.controller_rules import release_changes as changes
 from kafkaproto.protocol.releases import RELEASES, is_since
-from kafkaproto.uuids import uuid_to_text
 
 from .node import BOOTSTRAP_SERVERS, CONTROLLER, VOTERS
 from .polling import eventually

@@ -9,7 +9,7 @@ import trio
 
 from kafkaproto.client import Address, ClientConfig, Connection
 from kafkaproto.client.connect import open_connection, open_stream
-from kafkaproto.constants import DEBUGGING_REPLICA_ID
+from kafkaproto.common.constants import DEBUGGING_REPLICA_ID
 from kafkaupgrade.inspection.list_offsets import EARLIEST, list_offsets
 
 from .kafka_scripts import install_scripts

@@ -11,7 +11,7 @@ from functools import partial
 import confluent_kafka
 import trustme
 
-from kafkaproto.constants import OFFSETS_TOPIC
+from kafkaproto.common.constants import OFFSETS_TOPIC
 from kafkaupgrade.rollout.endings.gaps import NO_RECORDS
 from tests.certificates import Certificates
 from tests.releases import NEWEST_RELEASE

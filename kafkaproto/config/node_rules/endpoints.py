@@ -9,10 +9,10 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, OF_CONTROLLERS, PROTOCOLS
 from kafkaproto.config.node_rules.node_config import NodeConfig, UndecidedError
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import SecurityProtocol
 
 INTER_BROKER_LISTENER = "inter.broker.listener.name"
 INTER_BROKER_PROTOCOL = "security.inter.broker.protocol"

@@ -9,6 +9,7 @@ from __future__ import annotations
 import ipaddress
 from collections import Counter
 
+from kafkaproto.common.constants import PROCESS_ROLES, SecurityProtocol
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, OF_CONTROLLERS, PROTOCOLS, build_config_prefix
 from kafkaproto.config.node_rules.endpoints import (
     INTER_BROKER_LISTENER,
@@ -24,7 +25,6 @@ from kafkaproto.config.node_rules.endpoints import (
     uses_default_protocols,
 )
 from kafkaproto.config.node_rules.node_config import NodeConfig, NodeRule, RuleViolations
-from kafkaproto.constants import PROCESS_ROLES, SecurityProtocol
 
 _WILDCARD = "0.0.0.0"
 _MECHANISMS = "sasl.enabled.mechanisms"

@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, NamedTuple
 
+from kafkaproto.common.constants import LISTENER_PREFIX, PROCESS_ROLES
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigKey, ConfigType, Violation
 from kafkaproto.config.node_listeners import LISTENERS, build_config_prefix, split_list
 from kafkaproto.config.values import ConfigValue, text_of
-from kafkaproto.constants import LISTENER_PREFIX, PROCESS_ROLES
 from kafkaproto.protocol.releases import is_since
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 
 _ID_SYNONYMS = {"node.id": "broker.id", "broker.id": "node.id"}
 """If only one of these two configs is set, Kafka uses its value for both."""

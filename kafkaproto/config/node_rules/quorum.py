@@ -9,9 +9,9 @@ from __future__ import annotations
 import re
 from typing import NamedTuple
 
+from kafkaproto.common.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.config.node_rules.node_config import NodeConfig, NodeRule, RuleViolations, UndecidedError
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 
 _HOST_AND_PORT = r"\[?(?P<host>[0-9a-zA-Z%._:-]*)\]?:(?P<port>[0-9]+)"
 _ADDRESS = re.compile(rf"(?:[0-9a-zA-Z%._-]*://)?{_HOST_AND_PORT}")

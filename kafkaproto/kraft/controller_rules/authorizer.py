@@ -21,7 +21,7 @@ from enum import IntEnum
 from itertools import product
 from typing import NamedTuple, Protocol
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.controller_rules.acl_hosts import ranges_around
 from kafkaproto.kraft.metadata.acls import WILDCARD, Acl, AclPattern, Acls
 

@@ -25,7 +25,7 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.kraft.controller_rules.release_changes import (
     ATOMIC_FEATURE_UPDATES,
     IGNORED_KRAFT_VERSION_RECORD,

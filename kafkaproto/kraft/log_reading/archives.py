@@ -18,12 +18,12 @@ from functools import partial
 from pathlib import Path, PurePosixPath
 from typing import IO, NamedTuple
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
+from kafkaproto.common.tar_headers import TarHeader
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
 from kafkaproto.records.state_files import LEADER_EPOCHS_FILE, META_PROPERTIES_FILE, QUORUM_STATE_FILE
-from kafkaproto.tar_headers import TarHeader
 
 MAX_UNPACKED_BYTES = 8 * 1024**3
 """By default Kafka retains 100 MB of metadata beside an active segment of up to 1 GiB."""

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.kraft.log_reading.errors import DirectoryError, os_reason
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.records.errors import FileError

@@ -14,10 +14,10 @@ from operator import attrgetter
 from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self, TypeVar
 
 from kafkaproto import messages
-from kafkaproto.constants import AclResourceType, PatternType
+from kafkaproto.common.constants import AclResourceType, PatternType
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.kraft.metadata.shared_dict import SharedDict
-from kafkaproto.uuids import uuid_to_text
 
 if TYPE_CHECKING:
     from kafkaproto.messages import AccessControlEntryRecord, RemoveAccessControlEntryRecord

@@ -8,7 +8,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable, Iterator, Mapping
 
-from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, ConfigResourceType
+from kafkaproto.common.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import ClassVar, NamedTuple, Self
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.address_redaction import redact_config
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.kraft.metadata.shared_dict import SharedDict

@@ -9,7 +9,8 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple, get_type_hints
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.metadata.acls import Acls
 from kafkaproto.kraft.metadata.address_redaction import HoldsAddresses
 from kafkaproto.kraft.metadata.brokers import Brokers
@@ -23,7 +24,6 @@ from kafkaproto.kraft.metadata.registrations import Registrations
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.kraft.metadata.topics import Topics
 from kafkaproto.messages.base import Message
-from kafkaproto.uuids import uuid_to_text
 
 if TYPE_CHECKING:
     from kafkaproto.messages import RemoveTopicRecord

@@ -14,12 +14,12 @@ from collections.abc import Callable, Collection, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
 
 from kafkaproto import messages
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.metadata.keyed_records import drop_unknown_tags
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.kraft.metadata.shared_dict import SharedDict
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL, ELIGIBLE_LEADER_REPLICAS_LEVEL
-from kafkaproto.uuids import uuid_to_text
 
 if TYPE_CHECKING:
     from kafkaproto.messages import (

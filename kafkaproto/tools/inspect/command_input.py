@@ -19,9 +19,9 @@ from kafkaproto.captures.dump_errors import DumpError
 from kafkaproto.captures.dumps import from_base64, from_hex, read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.captures.pcap_reader import Packet, is_capture, read_packets
+from kafkaproto.common.text_files import TextFileError, decode_text, parse_json, read_up_to
 from kafkaproto.layout.text import is_printable
 from kafkaproto.sets import SchemaSet
-from kafkaproto.text_files import TextFileError, decode_text, parse_json, read_up_to
 
 TOOL = "kafkaproto"
 

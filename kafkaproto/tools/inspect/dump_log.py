@@ -22,7 +22,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.records.batch import COMPRESSION_MASK, RecordBatch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT

@@ -12,6 +12,7 @@ from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
 
+from kafkaproto.backends.native import backend
 from kafkaproto.codec import Read
 from kafkaproto.config.secrets import HIDDEN, hide_in_form
 from kafkaproto.errors import KafkaProtoError
@@ -20,7 +21,6 @@ from kafkaproto.layout.text import read_text
 from kafkaproto.message_codec import codec_of
 from kafkaproto.messages import EndTxnMarker, RegisterControllerRecord
 from kafkaproto.messages.base import Message
-from kafkaproto.native import backend
 from kafkaproto.protocol.prefixes import (
     METADATA_FRAME_VERSION,
     ControlRecordType,
@@ -32,7 +32,7 @@ from kafkaproto.records.batch import CONTROL, MAGIC, RecordBatch
 from kafkaproto.records.entries import read_control_record
 from kafkaproto.records.record import Record
 from kafkaproto.schema.names import snake_case
-from kafkaproto.secrets import may_hold_secrets
+from kafkaproto.schema.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags
 
@@ -56,7 +56,7 @@ _SEQUENCE_MASK = 0x7FFFFFFF
 _encode_json = json.JSONEncoder(ensure_ascii=False, separators=(",", ":"), check_circular=False).encode
 
 if backend == "native":
-    from kafkaproto.native._native import plain_json
+    from kafkaproto.backends.native._native import plain_json
 else:
 
     def plain_json(value: object, /) -> str:

@@ -13,7 +13,8 @@ from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.registrations import RegistrationReader, Registrations
 from kafkaproto.client.views import Node, NodeApiVersions
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,
@@ -28,7 +29,6 @@ from kafkaproto.messages.controller_registration_request import Feature, Listene
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
-from kafkaproto.uuids import random_uuid
 
 R = TypeVar("R", bound=Message)
 

@@ -12,8 +12,8 @@ import sys
 from collections.abc import Callable, Sequence
 from functools import partial
 
+from kafkaproto.backends.native import backend
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
-from kafkaproto.native import backend
 from kafkaproto.schema.directories import BUNDLED_RELEASE
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import USAGE, OneLineParser

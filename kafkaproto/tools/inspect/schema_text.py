@@ -8,12 +8,12 @@ from __future__ import annotations
 import uuid
 from collections.abc import Iterable, Iterator
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.explanation.text import value_text
 from kafkaproto.explanation.types import type_name
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.layout import nodes
 from kafkaproto.schema.model import ArrayType, DefaultForm, FieldSpec, FieldType, MessageSchema, StructSpec, StructType
-from kafkaproto.uuids import uuid_to_text
 
 Line = list[tuple[str, str]]
 """A line of output, as pairs of a style and a text."""

@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.views import ApiRange, Decommission, Node, NodeApiVersions
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import RELEASES, ApiFacts, release_facts
 from kafkaproto.tools.output_format import one_line
-from kafkaproto.uuids import uuid_to_text
 
 _DEFAULT_HOST_WIDTH = 100
 _DEFAULT_RACK_WIDTH = 10

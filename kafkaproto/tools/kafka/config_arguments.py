@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from itertools import zip_longest
 from typing import Any
 
-from kafkaproto.constants import TOPIC_NAME_PATTERN
+from kafkaproto.common.constants import TOPIC_NAME_PATTERN
 from kafkaproto.tools.arguments import ToolParser
 from kafkaproto.tools.connection_options import add_bootstrap
 from kafkaproto.tools.runner import print_error

@@ -7,7 +7,7 @@ import re
 from pathlib import Path
 
 from kafkaproto.client.configs import ConfigChange
-from kafkaproto.constants import ConfigOperation
+from kafkaproto.common.constants import ConfigOperation
 from kafkaproto.tools.kafka.config_syntax import CONFIG_NAME
 from kafkaproto.tools.kafka.property_files import read_properties
 from kafkaproto.tools.runner import ToolError

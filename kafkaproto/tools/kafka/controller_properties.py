@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from kafkaproto.client.quorum_info import RaftEndpoint
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.config.node_listeners import (
     ADVERTISED,
     LISTENERS,
@@ -18,7 +19,6 @@ from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import CONTROLLER, ServerProperties
 from kafkaproto.tools.kafka.property_files import parse_endpoints, read_properties, reporting_errors, require
 from kafkaproto.tools.runner import ToolError
-from kafkaproto.uuids import uuid_from_text
 
 _META_PROPERTIES = "meta.properties"
 

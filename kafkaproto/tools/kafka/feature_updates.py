@@ -11,7 +11,7 @@ import trio
 from kafkaproto.client.errors import AdminError, ClientError, OutcomeUnknownError
 from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
 from kafkaproto.client.min_isr_reader import MinIsrAdmin
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
 from kafkaproto.tools.arguments import FAILURE

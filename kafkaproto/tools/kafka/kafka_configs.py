@@ -28,7 +28,7 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client.configs import ConfigEntry, ConfigsAdmin, Resource
-    from kafkaproto.constants import ConfigSource
+    from kafkaproto.common.constants import ConfigSource
 
 __all__ = ["build_parser", "entry_line", "main"]
 
@@ -71,7 +71,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _build_resource(entity_type: str, entity: str) -> Resource:
     from kafkaproto.client.configs import Resource
-    from kafkaproto.constants import ConfigResourceType
+    from kafkaproto.common.constants import ConfigResourceType
 
     resource_types = {
         TOPICS: ConfigResourceType.TOPIC,
@@ -159,7 +159,7 @@ async def _list_entities(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]
 
 
 async def _fetch_entity_names(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
-    from kafkaproto.constants import ConfigResourceType
+    from kafkaproto.common.constants import ConfigResourceType
 
     if entity_type == TOPICS:
         return await admin.list_topics()
@@ -178,7 +178,7 @@ async def _fetch_entity_names(admin: ConfigsAdmin, entity_type: str) -> Sequence
 async def _list_configured_groups(admin: ConfigsAdmin) -> Sequence[str] | None:
     """Return the groups that have configs, or ``None`` before Kafka 4.1 or without permission to list them."""
     from kafkaproto.client import AdminError, UnsupportedByServerError
-    from kafkaproto.constants import ConfigResourceType
+    from kafkaproto.common.constants import ConfigResourceType
     from kafkaproto.protocol.error_codes import ErrorCode
 
     try:
@@ -193,7 +193,7 @@ async def _list_configured_groups(admin: ConfigsAdmin) -> Sequence[str] | None:
 
 def _get_dynamic_source(entity_type: str, entity: str) -> ConfigSource:
     """Return the source of the configs that are set on this entity itself."""
-    from kafkaproto.constants import ConfigSource
+    from kafkaproto.common.constants import ConfigSource
 
     if entity_type == BROKERS and not entity:
         return ConfigSource.DYNAMIC_DEFAULT_BROKER_CONFIG
@@ -209,9 +209,9 @@ def _get_dynamic_source(entity_type: str, entity: str) -> ConfigSource:
 
 def entry_line(resource: Resource, entry: ConfigEntry) -> str:
     """Return the line for one config. A sensitive or unknown config's value is hidden, even if the server sent it."""
+    from kafkaproto.common.constants import ConfigResourceType
     from kafkaproto.config.builtin import LOG_LEVELS
     from kafkaproto.config.secrets import HIDDEN, shown
-    from kafkaproto.constants import ConfigResourceType
 
     def format_value(name: str, value: str | None, resource_type: int) -> str:
         if value is not None and entry.is_sensitive:

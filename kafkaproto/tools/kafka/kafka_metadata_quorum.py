@@ -144,8 +144,8 @@ def _check_add_arguments(arguments: argparse.Namespace) -> None:
 
 
 async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
+    from kafkaproto.common.uuids import uuid_to_text
     from kafkaproto.tools.kafka.controller_properties import NewController
-    from kafkaproto.uuids import uuid_to_text
 
     controller = NewController.from_file(arguments.command_config)
     directory_id = uuid_to_text(controller.directory_id)
@@ -162,7 +162,7 @@ async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> 
 
 def _parse_remove_arguments(arguments: argparse.Namespace) -> None:
     """Validate the ids, and store the parsed directory id in ``arguments.directory_id``."""
-    from kafkaproto.uuids import uuid_from_text
+    from kafkaproto.common.uuids import uuid_from_text
 
     if arguments.controller_id < 0:
         raise ToolError(f"--controller-id can't be negative: {arguments.controller_id}")
@@ -174,8 +174,8 @@ def _parse_remove_arguments(arguments: argparse.Namespace) -> None:
 
 async def _remove_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
+    from kafkaproto.common.uuids import uuid_to_text
     from kafkaproto.tools.kafka.controller_checks import check_voter_removal
-    from kafkaproto.uuids import uuid_to_text
 
     controller_id: int = arguments.controller_id
     description = f"KRaft controller {controller_id} with directory id {uuid_to_text(arguments.directory_id)}"
@@ -236,8 +236,8 @@ async def _advise_after_failed_removal(admin: QuorumAdmin, controller_id: int, e
     Unregistering is safe only for an id that is not a voter, so the advice depends on the current voters.
     """
     from kafkaproto.client import AdminError, ClientError
+    from kafkaproto.common.uuids import uuid_to_text
     from kafkaproto.protocol.error_codes import ErrorCode
-    from kafkaproto.uuids import uuid_to_text
 
     # The all-zero directory id of a static voter gets INVALID_REQUEST.
     rejection_codes = (ErrorCode.INVALID_REQUEST, ErrorCode.UNSUPPORTED_VERSION, ErrorCode.VOTER_NOT_FOUND)

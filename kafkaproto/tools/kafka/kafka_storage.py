@@ -44,7 +44,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 def _expand_argument_files(parser: ToolParser, arguments: Sequence[str]) -> list[str]:
     """Replace each ``@FILE`` by the non-empty lines of that file, which may name further files."""
-    from kafkaproto.text_files import read_text_file
+    from kafkaproto.common.text_files import read_text_file
 
     expanded = list(arguments)
     for _ in range(_MAX_ARGUMENT_FILES):
@@ -235,7 +235,7 @@ def _check_configs(arguments: argparse.Namespace, properties: NodeProperties, ve
 def _print_random_uuid(arguments: argparse.Namespace) -> int:
     import random
 
-    from kafkaproto.uuids import random_uuid, uuid_to_text
+    from kafkaproto.common.uuids import random_uuid, uuid_to_text
 
     print(uuid_to_text(random_uuid(random.SystemRandom())))
     return SUCCESS

@@ -7,7 +7,7 @@ import shlex
 
 from kafkaproto.client.errors import GuardError
 from kafkaproto.client.min_isr_reader import MinIsrAdmin, MinIsrReading
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, MinIsrChange
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.tools.connection_options import format_connection_options

@@ -6,8 +6,8 @@ from collections.abc import Iterator, Mapping, Sequence
 
 from kafkaproto.client.quorum import NO_DIRECTORY
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint, Replica
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.tools.runner import json_text
-from kafkaproto.uuids import uuid_to_text
 
 _HEADERS = ("NodeId", "DirectoryId", "LogEndOffset", "Lag", "LastFetchTimestamp", "LastCaughtUpTimestamp", "Status")
 

@@ -72,7 +72,7 @@ def describe_violation(violation: Violation, properties: NodeProperties, configs
     """Describe a violation in one line, with the value hidden if it may include a secret."""
     from kafkaproto.config.joined_lines import holds_another_setting
     from kafkaproto.config.providers import ResolvedProperties
-    from kafkaproto.secrets import HIDDEN
+    from kafkaproto.schema.secrets import HIDDEN
 
     name = violation.config
     unresolved_texts = ResolvedProperties(properties.texts).raw

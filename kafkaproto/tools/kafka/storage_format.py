@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kafkaproto.common.uuids import random_uuid, uuid_from_text
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, MetadataVersionFacts
@@ -25,7 +26,7 @@ from kafkaproto.records.storage_format import (
     write_bootstrap_checkpoint,
     write_first_snapshot,
 )
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaproto.tools.kafka.feature_levels import (
     FACTS,
     find_metadata_version,
@@ -37,7 +38,6 @@ from kafkaproto.tools.kafka.feature_levels import (
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from kafkaproto.tools.kafka.storage_scram import parse_credential
 from kafkaproto.tools.runner import ToolError
-from kafkaproto.uuids import random_uuid, uuid_from_text
 
 if TYPE_CHECKING:
     from kafkaproto.messages import UserScramCredentialRecord

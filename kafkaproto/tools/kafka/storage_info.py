@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, read_meta_properties
 from kafkaproto.tools.kafka.node_properties import NodeProperties
-from kafkaproto.uuids import uuid_to_text
 
 _META_PROPERTIES_VERSION = 1
 

@@ -15,7 +15,7 @@ class _SanitizedCodecFinder:
 
     @staticmethod
     def find_spec(name: str, path: Sequence[str] | None = None, target: ModuleType | None = None) -> ModuleSpec | None:
-        if name != "kafkaproto.native._native":
+        if name != "kafkaproto.backends.native._native":
             return None
         return spec_from_file_location(name, os.environ["KAFKAPROTO_SANITIZED"])
 

@@ -16,8 +16,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import copy
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode

@@ -8,11 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any
 
-from kafkaproto.constants import (
-    COORDINATOR_TOPICS,
-    AclOperation,
-    AclResourceType,
-)
+from kafkaproto.common.constants import COORDINATOR_TOPICS, AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.kraft.metadata.java_hash import hash_coordinator_key
 from kafkaproto.messages.base import Struct

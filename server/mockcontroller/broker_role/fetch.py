@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import trio
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from kafkaproto.messages.fetch_response import (

@@ -6,11 +6,7 @@ import uuid
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.constants import (
-    COORDINATOR_TOPICS,
-    AclOperation,
-    AclResourceType,
-)
+from kafkaproto.common.constants import COORDINATOR_TOPICS, AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import CLUSTER, AclPattern
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration

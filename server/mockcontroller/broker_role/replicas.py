@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import TypeVar
 
-from kafkaproto.constants import AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.common.constants import AclOperation, AclResourceType, ConfigResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import PartitionRecord

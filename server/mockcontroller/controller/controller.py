@@ -27,7 +27,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto import uuids
+from kafkaproto.common import uuids
 from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from mockcontroller.controller.broker_fencing import BrokerFencing
 from mockcontroller.controller.commits import CommitPipeline

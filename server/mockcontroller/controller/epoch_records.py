@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata import bootstrap
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.releases import registered_features
-from kafkaproto.uuids import random_uuid
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import UNKNOWN_ADDRESS
 

@@ -7,10 +7,10 @@ from collections.abc import Iterable
 from functools import partial
 
 from kafkaproto import messages
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
-from kafkaproto.uuids import random_uuid
 from mockcontroller.controller.combined_nodes import reconcile
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer

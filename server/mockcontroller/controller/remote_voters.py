@@ -57,7 +57,7 @@ class RemoteVoters:
 
     async def query_leader(self) -> LeaderAndEpoch:
         """Return the latest epoch that any voter reports, with its leader if any voter knows the leader."""
-        from kafkaproto.constants import METADATA_TOPIC_ID
+        from kafkaproto.common.constants import METADATA_TOPIC_ID
         from kafkaproto.messages import FetchRequest, FetchResponse
         from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 
@@ -76,7 +76,7 @@ class RemoteVoters:
 
     async def request_votes(self, epoch: int) -> set[int]:
         """Request votes for this node in ``epoch``, and return the ids of the voters that grant them."""
-        from kafkaproto.constants import METADATA_TOPIC
+        from kafkaproto.common.constants import METADATA_TOPIC
         from kafkaproto.messages import VoteRequest, VoteResponse
         from kafkaproto.messages.vote_request import PartitionData, TopicData
 

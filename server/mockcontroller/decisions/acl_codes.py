@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from enum import IntEnum
 from typing import Protocol
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acl_search import AclFilter
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode

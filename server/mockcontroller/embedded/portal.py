@@ -11,7 +11,7 @@ from typing import Protocol, TypeVar
 
 import trio
 
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 
 T = TypeVar("T")
 

@@ -32,7 +32,7 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
 
-from kafkaproto.event_loops import require_trio, unwrap_exception_group
+from kafkaproto.common.event_loops import require_trio, unwrap_exception_group
 from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.embedded.portal import run_in_thread

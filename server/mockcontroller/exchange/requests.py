@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kafkaproto.constants import ANONYMOUS
+from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.error_summary import summarize_errors
 

@@ -28,7 +28,7 @@ at once.
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import AddRaftVoterRequest, AddRaftVoterResponse, ApiVersionsResponse
 from kafkaproto.protocol.api_keys import ApiKey

@@ -12,7 +12,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import AlterConfigsRequest, AlterConfigsResponse
 from kafkaproto.messages.alter_configs_request import AlterableConfig, AlterConfigsResource

@@ -10,7 +10,7 @@ A mock broker has a single log directory, so a valid move changes nothing. Error
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import AlterReplicaLogDirsRequest, AlterReplicaLogDirsResponse
 from kafkaproto.messages.alter_replica_log_dirs_response import (
     AlterReplicaLogDirPartitionResult,

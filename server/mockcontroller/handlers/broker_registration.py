@@ -31,7 +31,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import cast
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.kraft.metadata.registrations import FeatureRange

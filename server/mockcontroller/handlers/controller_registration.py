@@ -24,7 +24,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kafkaproto.constants import AclOperation, SecurityProtocol
+from kafkaproto.common.constants import AclOperation, SecurityProtocol
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse

@@ -24,7 +24,8 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.controller_rules.acl_hosts import parse_range
 from kafkaproto.kraft.controller_rules.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
 from kafkaproto.kraft.metadata.acls import CLUSTER_NAME, Acl, AclPattern, is_range
@@ -36,7 +37,6 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import HOST_RANGES_LEVEL
 from kafkaproto.protocol.releases import is_since
-from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.acl_codes import normalize_code
 from mockcontroller.decisions.record_limit import RECORDS_MAX

@@ -26,7 +26,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import CreatePartitionsRequest, CreatePartitionsResponse
 from kafkaproto.messages.base import Message

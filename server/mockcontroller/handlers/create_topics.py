@@ -31,7 +31,14 @@ from collections.abc import Container, Iterable, Mapping, Sequence
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.constants import METADATA_TOPIC, PARTITIONS_MAX, AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.common.constants import (
+    METADATA_TOPIC,
+    PARTITIONS_MAX,
+    AclOperation,
+    AclResourceType,
+    ConfigResourceType,
+)
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import ConfigRecord, CreateTopicsRequest, CreateTopicsResponse, TopicRecord
@@ -40,7 +47,6 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.create_topics_response import CreatableTopicConfigs, CreatableTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.uuids import random_uuid
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.configs.changes import build_clear_elr_records
 from mockcontroller.decisions.configs.value_checks import check_values

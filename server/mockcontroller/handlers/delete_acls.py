@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
 from kafkaproto.kraft.metadata.acls import Acl
 from kafkaproto.kraft.metadata.log import PendingBatch

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import DeleteGroupsRequest, DeleteGroupsResponse
 from kafkaproto.messages.delete_groups_response import DeletableGroupResult
 from kafkaproto.protocol.api_keys import ApiKey

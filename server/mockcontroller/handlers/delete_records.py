@@ -9,7 +9,7 @@ Every log is empty, so nothing is deleted. After the errors of ``TopicAccess``, 
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.common.constants import AclOperation, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import DeleteRecordsRequest, DeleteRecordsResponse
 from kafkaproto.messages.delete_records_request import DeleteRecordsPartition, DeleteRecordsTopic

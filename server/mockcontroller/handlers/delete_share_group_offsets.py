@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode

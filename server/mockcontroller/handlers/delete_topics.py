@@ -23,7 +23,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 
-from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse, RemoveTopicRecord
 from kafkaproto.messages.base import ZERO_UUID

@@ -16,7 +16,7 @@ from collections.abc import Iterable
 from itertools import groupby
 from operator import attrgetter
 
-from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acl_search import AclSearch
 from kafkaproto.kraft.metadata.acls import Acl, AclPattern
 from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.release_changes import INDEXES_QUOTAS
 from kafkaproto.kraft.metadata.java_hash import choose_copy_capacity, hash_string, sort_by_hash
 from kafkaproto.kraft.metadata.keyed_records import ClientQuotas

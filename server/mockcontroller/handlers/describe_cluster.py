@@ -15,7 +15,7 @@ A broker listener has only the endpoint type errors. It lists the unfenced broke
 
 from __future__ import annotations
 
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, AclOperation
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, AclOperation
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse
 from kafkaproto.messages.describe_cluster_response import DescribeClusterBroker
 from kafkaproto.protocol.api_keys import ApiKey

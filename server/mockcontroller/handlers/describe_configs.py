@@ -21,9 +21,9 @@ from dataclasses import dataclass
 from functools import lru_cache
 from typing import NamedTuple
 
+from kafkaproto.common.constants import AclOperation, ConfigResourceType
 from kafkaproto.config.definitions import ConfigDef
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import AclOperation, ConfigResourceType
 from kafkaproto.kraft.controller_rules.configs.rules import rules_of
 from kafkaproto.kraft.controller_rules.release_changes import CLIENT_METRICS_DEFAULTS
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Configs, Resource

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.common.constants import AclOperation, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import DescribeProducersRequest, DescribeProducersResponse
 from kafkaproto.messages.describe_producers_request import TopicRequest

@@ -21,7 +21,7 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.constants import METADATA_TOPIC, AclOperation
+from kafkaproto.common.constants import METADATA_TOPIC, AclOperation
 from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.base import ZERO_UUID

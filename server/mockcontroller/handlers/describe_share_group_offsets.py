@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse
 from kafkaproto.messages.describe_share_group_offsets_request import DescribeShareGroupOffsetsRequestGroup
 from kafkaproto.messages.describe_share_group_offsets_response import DescribeShareGroupOffsetsResponseGroup

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kafkaproto.constants import AclResourceType
+from kafkaproto.common.constants import AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages import DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import DescribeTransactionsRequest, DescribeTransactionsResponse
 from kafkaproto.messages.describe_transactions_response import TransactionState
 from kafkaproto.protocol.api_keys import ApiKey

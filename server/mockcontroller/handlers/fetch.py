@@ -37,7 +37,7 @@ from functools import partial
 
 import trio
 
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition
 from kafkaproto.messages.fetch_response import (

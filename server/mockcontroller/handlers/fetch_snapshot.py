@@ -17,7 +17,7 @@ from functools import partial
 
 import trio
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_response import (
     LeaderIdAndEpoch,

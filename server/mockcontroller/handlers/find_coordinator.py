@@ -12,7 +12,7 @@ The mock never creates the internal topics, so that real brokers can create them
 
 from __future__ import annotations
 
-from kafkaproto.constants import COORDINATOR_TOPICS, AclOperation
+from kafkaproto.common.constants import COORDINATOR_TOPICS, AclOperation
 from kafkaproto.messages import FindCoordinatorRequest, FindCoordinatorResponse
 from kafkaproto.messages.find_coordinator_response import Coordinator
 from kafkaproto.protocol.api_keys import ApiKey

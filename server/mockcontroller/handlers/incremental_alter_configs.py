@@ -18,7 +18,7 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource

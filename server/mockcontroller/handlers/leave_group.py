@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import LeaveGroupRequest, LeaveGroupResponse
 from kafkaproto.messages.leave_group_response import MemberResponse
 from kafkaproto.protocol.api_keys import ApiKey

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.common.constants import AclOperation, ConfigResourceType
 from kafkaproto.messages import ListConfigResourcesRequest, ListConfigResourcesResponse
 from kafkaproto.messages.list_config_resources_response import ConfigResource
 from kafkaproto.protocol.api_keys import ApiKey

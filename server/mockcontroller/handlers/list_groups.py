@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import AclOperation, AclResourceType
 from kafkaproto.kraft.controller_rules.release_changes import TRIMS_STATE_FILTERS
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import ListGroupsRequest, ListGroupsResponse

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections import Counter
 
-from kafkaproto.constants import DEBUGGING_REPLICA_ID, AclOperation
+from kafkaproto.common.constants import DEBUGGING_REPLICA_ID, AclOperation
 from kafkaproto.messages import ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.list_offsets_request import ListOffsetsTopic
 from kafkaproto.messages.list_offsets_response import ListOffsetsPartitionResponse, ListOffsetsTopicResponse

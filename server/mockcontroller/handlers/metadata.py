@@ -21,7 +21,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from copy import copy
 
-from kafkaproto.constants import METADATA_TOPIC, AclOperation, AclResourceType
+from kafkaproto.common.constants import METADATA_TOPIC, AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.kraft.metadata.topics import Topic
 from kafkaproto.messages import CreateTopicsRequest, MetadataRequest, MetadataResponse

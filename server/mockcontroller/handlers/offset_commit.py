@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.release_changes import COMMIT_GROUP_NOT_FOUND
 from kafkaproto.messages import OffsetCommitRequest, OffsetCommitResponse
 from kafkaproto.messages.offset_commit_request import OffsetCommitRequestTopic

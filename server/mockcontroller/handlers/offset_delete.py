@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import OffsetDeleteRequest, OffsetDeleteResponse
 from kafkaproto.messages.offset_delete_request import OffsetDeleteRequestTopic
 from kafkaproto.messages.offset_delete_response import OffsetDeleteResponsePartition, OffsetDeleteResponseTopic

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TypeVar
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import OffsetFetchRequest, OffsetFetchResponse
 from kafkaproto.messages.offset_fetch_request import OffsetFetchRequestGroup, OffsetFetchRequestTopics
 from kafkaproto.messages.offset_fetch_response import (

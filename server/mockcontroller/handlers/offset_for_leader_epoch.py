@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse
 from kafkaproto.messages.offset_for_leader_epoch_request import OffsetForLeaderTopic
 from kafkaproto.messages.offset_for_leader_epoch_response import EpochEndOffset, OffsetForLeaderTopicResult

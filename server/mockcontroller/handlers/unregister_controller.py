@@ -28,7 +28,7 @@ from __future__ import annotations
 import logging
 from typing import TYPE_CHECKING, cast
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.decommission import build_removal_record
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import UnregisterControllerResponse

@@ -20,7 +20,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Sequence
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update, range_map
 from kafkaproto.kraft.controller_rules.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_VERSION_UPGRADE
 from kafkaproto.kraft.metadata.quorum import Voter

@@ -22,7 +22,7 @@ leader keeps the update in memory for a later upgrade and the mock does not.
 
 from __future__ import annotations
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import UpdateRaftVoterRequest, UpdateRaftVoterResponse

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.constants import ANONYMOUS
+from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.protocol import reauthentication
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode

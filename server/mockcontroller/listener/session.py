@@ -33,7 +33,7 @@ from typing import TYPE_CHECKING, Final
 
 import trio
 
-from kafkaproto.constants import ANONYMOUS
+from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.kraft.controller_rules.acl_hosts import client_host
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext

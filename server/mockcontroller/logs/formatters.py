@@ -19,8 +19,8 @@ from collections.abc import Callable, Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING, TextIO
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages.base import Struct
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller.logs.stdio import Output, open_nonblocking
 
 if TYPE_CHECKING:
@@ -123,7 +123,7 @@ def _format_request_prefix(
     peer: str, principal: str, client_id: str | None, request_name: str, api_version: int
 ) -> str:
     # This is most of the work of a line, and the same for all requests of one kind on a connection.
-    from kafkaproto.constants import ANONYMOUS
+    from kafkaproto.common.constants import ANONYMOUS
 
     sender = escape(peer) if principal == ANONYMOUS else quote(f"{principal}@{peer}")
     client_id_field = "-" if client_id is None else quote(client_id)
@@ -194,7 +194,7 @@ def _find_hidden_fields(struct: Struct) -> Mapping[str, str]:
 @lru_cache(maxsize=1024)
 def _may_have_secrets(struct_name: str) -> bool:
     # Imported lazily, to keep start-up fast.
-    from kafkaproto.secrets import may_be_in
+    from kafkaproto.schema.secrets import may_be_in
 
     return may_be_in(struct_name)
 

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - the API reference has both here
 from mockcontroller.node.node import derive_seed
 from mockcontroller.node.ports import ListenError, close_listeners, hold_ports, listen_for

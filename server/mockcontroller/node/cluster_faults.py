@@ -7,7 +7,7 @@ from collections.abc import Callable
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from kafkaproto.uuids import uuid_from_text
+from kafkaproto.common.uuids import uuid_from_text
 from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.registry import FaultRegistry
 from mockcontroller.faults.routes import Route

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import trio
 
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.controller.controller import Controller

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, PARTITIONS_MAX
+from kafkaproto.common.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, PARTITIONS_MAX
 from kafkaproto.kraft.controller_rules.options import OptionError, parse_validation_options
 from kafkaproto.protocol.releases import RELEASES, release_of
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import re
 
-from kafkaproto.constants import ANONYMOUS
+from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.messages import (
     SaslAuthenticateRequest,
     SaslAuthenticateResponse,

@@ -18,7 +18,7 @@ from typing import Any, Literal, Self
 
 from javaproperties import join_key_value
 
-from kafkaproto import uuids
+from kafkaproto.common import uuids
 from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools

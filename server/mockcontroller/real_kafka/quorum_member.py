@@ -16,7 +16,8 @@ from pathlib import Path
 from typing import Literal, NamedTuple, Protocol, TypeVar
 
 import kafkaproto
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, METADATA_PARTITION
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, METADATA_PARTITION
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.messages import (
     ApiVersionsRequest,
@@ -29,7 +30,6 @@ from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
-from kafkaproto.uuids import uuid_from_text
 from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
 
 Role = Literal["broker", "controller"]

@@ -12,9 +12,9 @@ from copy import copy
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.config.node_listeners import build_config_prefix
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import ANONYMOUS
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.security.jaas import SETTING as JAAS

@@ -9,8 +9,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import unquote, urlsplit
 
+from kafkaproto.common.text_files import TextFileError, parse_json, read_text_file
 from kafkaproto.config.values import ConfigError
-from kafkaproto.text_files import TextFileError, parse_json, read_text_file
 from mockcontroller.security.sasl_mechanisms import Authenticated, InvalidCredentialsError
 
 if TYPE_CHECKING:

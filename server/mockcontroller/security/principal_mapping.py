@@ -9,8 +9,8 @@ import re
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.constants import PRINCIPAL_MAPPING_RULES
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import PRINCIPAL_MAPPING_RULES
 
 if TYPE_CHECKING:
     from cryptography.x509 import Name, NameAttribute

@@ -190,7 +190,7 @@ class NodeState:
         if self.authorizer is None:
             return True
         # Imported only here, because most nodes have no authorizer.
-        from kafkaproto.constants import AclOperation
+        from kafkaproto.common.constants import AclOperation
         from kafkaproto.kraft.controller_rules.authorizer import Requester, format_pattern
         from kafkaproto.kraft.metadata.acls import CLUSTER
 

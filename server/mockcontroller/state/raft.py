@@ -25,9 +25,9 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.messages.base import ZERO_UUID
-from kafkaproto.uuids import random_uuid
 from mockcontroller.state.broker_state import BrokerState
 
 if TYPE_CHECKING:

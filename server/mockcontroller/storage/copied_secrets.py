@@ -10,12 +10,12 @@ import logging
 from functools import cache
 from typing import TYPE_CHECKING, cast
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import definitions
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.keyed_records import DelegationTokens
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 from kafkaproto.schema.config_facts import PARTS
-from kafkaproto.secrets import HIDDEN, HIDDEN_KEY, is_open
+from kafkaproto.schema.secrets import HIDDEN, HIDDEN_KEY, is_open
 from mockcontroller.decisions.configs.throttle_rates import THROTTLE_RATES
 
 if TYPE_CHECKING:

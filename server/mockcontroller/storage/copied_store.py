@@ -10,7 +10,8 @@ import logging
 import uuid
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.errors import SchemaError
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
@@ -21,7 +22,6 @@ from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.kraft.metadata.snapshot import write_snapshot
 from kafkaproto.records.files import sync_directory
 from kafkaproto.sets import SchemaSet
-from kafkaproto.uuids import random_uuid
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import flag
 from mockcontroller.storage.copied_secrets import replace_secrets

@@ -8,7 +8,8 @@ from __future__ import annotations
 import logging
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC_ID
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
@@ -17,7 +18,6 @@ from kafkaproto.kraft.log_reading.replay import LoadResult
 from kafkaproto.kraft.metadata.features import FinalizedFeatures
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.records.state_files import PARTITION_METADATA_FILE, MetaProperties, write_partition_metadata
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import flag
 from mockcontroller.state.raft import Raft

@@ -9,7 +9,8 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from kafkaproto.constants import METADATA_PARTITION, METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_PARTITION, METADATA_TOPIC_ID
+from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DamagedLogError, DirectoryError
 from kafkaproto.kraft.log_reading.loader import load
@@ -27,7 +28,6 @@ from kafkaproto.records.state_files import (
     write_partition_metadata,
 )
 from kafkaproto.sets import SchemaSet
-from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.replication.snapshots import InitialImage
 from mockcontroller.state.raft import Raft

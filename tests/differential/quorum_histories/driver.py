@@ -6,7 +6,7 @@ import time
 from contextlib import closing
 from dataclasses import dataclass, replace
 
-from kafkaproto.uuids import uuid_from_text
+from kafkaproto.common.uuids import uuid_from_text
 from tests.differential.quorum_histories.cluster import Cluster
 from tests.differential.quorum_histories.connection import Connection
 from tests.differential.quorum_histories.requests import DESCRIBE_QUORUM, build_request

@@ -5,7 +5,7 @@ from __future__ import annotations
 import uuid
 from collections.abc import Mapping
 
-from kafkaproto.constants import METADATA_TOPIC, UpgradeType
+from kafkaproto.common.constants import METADATA_TOPIC, UpgradeType
 from kafkaproto.messages import (
     AddRaftVoterRequest,
     AlterPartitionReassignmentsRequest,

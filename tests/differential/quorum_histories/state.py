@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from contextlib import closing
 from dataclasses import dataclass, field
 
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
 from kafkaproto.messages import ApiVersionsRequest, DescribeClusterRequest
 from kafkaproto.messages.base import Message
 from tests.differential.quorum_histories.connection import Connection

@@ -12,8 +12,8 @@ from enum import StrEnum
 
 import trio
 
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.uuids import random_uuid
 from kafkaupgrade import Event, EventKind, Goal, NodeRestart
 from mockcontroller.broker_role.registration import build_replica_move
 from mockcontroller.decisions.partitions.events import iter_partitions

@@ -13,8 +13,8 @@ from unittest import mock
 
 import trio
 
+from kafkaproto.common.uuids import random_uuid
 from kafkaproto.messages import PartitionChangeRecord
-from kafkaproto.uuids import random_uuid
 from kafkaupgrade import Event, EventKind, Goal, NodeRestart
 from kafkaupgrade.inspection.live import ClusterInspector
 from tests.property.upgrades.kills import Killer

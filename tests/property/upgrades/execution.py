@@ -14,11 +14,11 @@ from collections.abc import Collection
 from kafkaproto import messages
 from kafkaproto.client import AdminClient
 from kafkaproto.client.quorum_info import RaftEndpoint
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
+from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.messages.alter_partition_reassignments_request import ReassignablePartition, ReassignableTopic
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_fields import errors_of
-from kafkaproto.uuids import uuid_from_text
 from tests.property.upgrades.gates import parse_gate, run_gate
 from tests.property.upgrades.membership import list_visible_voters, read_membership, verify_removals
 from tests.property.upgrades.observer import (

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Mapping
 from enum import IntEnum
 from typing import NamedTuple
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages import NoOpRecord, PartitionRecord

@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from kafkaproto import messages
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.controller_rules.decommission import mark_decommissioned
 from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig
 from kafkaproto.protocol.error_codes import ErrorCode

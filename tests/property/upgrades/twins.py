@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import replace
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import RELEASES
 from tests.property.upgrades.observer import DEFAULT_MIN_ISR, read_min_isr

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.constants import AclOperation, ConfigResourceType
+from kafkaproto.common.constants import AclOperation, ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from tests.unit.broker_role.requests import create_assigned_topic, send

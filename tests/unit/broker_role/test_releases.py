@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import RELEASES, is_since
 from mockcontroller import running

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from tests.unit.broker_role.requests import create_assigned_topic, send

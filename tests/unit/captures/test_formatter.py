@@ -10,7 +10,7 @@ import pytest
 from kafkaproto import Message, SchemaSet
 from kafkaproto.captures.capture import read_capture, read_input
 from kafkaproto.captures.formatter import ExchangeFormatter
-from kafkaproto.constants import METADATA_TOPIC_ID, ConfigResourceType
+from kafkaproto.common.constants import METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.explanation.rows import Kind
 from kafkaproto.messages import (
     AlterConfigsRequest,

@@ -4,7 +4,7 @@ import pytest
 
 from kafkaproto.client import GuardError
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.messages import (
     FetchRequest,
     FetchResponse,

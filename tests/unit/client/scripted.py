@@ -16,7 +16,7 @@ from functools import partial
 import trio
 
 from kafkaproto.client import Address
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,

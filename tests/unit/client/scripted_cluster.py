@@ -9,7 +9,7 @@ from kafkaproto.client import Address, AdminClient, ClientConfig, ConfigSource, 
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import NodeUnreachableError
-from kafkaproto.constants import BROKER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterResponse,
     DescribeConfigsResponse,

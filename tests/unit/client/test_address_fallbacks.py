@@ -11,7 +11,7 @@ from kafkaproto.client import Address, NodeUnreachableError, NotReadyError
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.errors import WrongNodeError
 from kafkaproto.client.observer import MetadataObserver
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import DescribeQuorumResponse, UnregisterControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLOSE

@@ -21,7 +21,7 @@ from kafkaproto.client import (
     ClientConfig,
     Node,
 )
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     UnregisterControllerRequest,

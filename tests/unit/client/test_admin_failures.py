@@ -20,7 +20,7 @@ from kafkaproto.client import (
     NodeUnreachableError,
     NotReadyError,
 )
-from kafkaproto.constants import BROKER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.unit.client.admin_setup import (

@@ -24,10 +24,10 @@ from kafkaproto.client import (
     blocking,
 )
 from kafkaproto.client.asyncio import AdminClient as AsyncioAdminClient
+from kafkaproto.common.constants import ConfigSource
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.config.static import read_properties
-from kafkaproto.constants import ConfigSource
 from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import running, running_cluster
 
 LEVEL_4_4_IV2 = 33

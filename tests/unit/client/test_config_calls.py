@@ -9,7 +9,7 @@ from kafkaproto.client import ConfigChange, ConfigResourceType, ProtocolError
 from kafkaproto.client.configs import redact_values, select_secret_names
 from kafkaproto.messages import DescribeConfigsResponse, IncrementalAlterConfigsResponse
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from tests.unit.client.scripted_cluster import LEADER
 
 

@@ -20,7 +20,7 @@ from kafkaproto.client import (
     ProtocolError,
     UnsupportedByServerError,
 )
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,

@@ -17,7 +17,7 @@ from kafkaproto.client import (
     UnsupportedByServerError,
 )
 from kafkaproto.client.controller_lookup import ControllerLookup
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import DescribeQuorumResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLOSE, CLUSTER_ID

@@ -8,7 +8,7 @@ import pytest
 
 from kafkaproto.client import GuardError, OutcomeUnknownError, decommission
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse
 from kafkaproto.messages.controller_registration_request import Feature, Listener
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER

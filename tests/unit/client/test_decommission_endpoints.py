@@ -9,7 +9,7 @@ import trustme
 
 from kafkaproto.client import ClientConfig, GuardError, PasswordCredentials
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,

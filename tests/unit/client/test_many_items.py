@@ -7,7 +7,7 @@ from kafkaproto.client import AclBinding, ConfigError, ErrorCode, NewTopic
 from kafkaproto.messages import CreateTopicsResponse
 from kafkaproto.messages.create_topics_response import CreatableTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from tests.growth import grows_in_proportion
 from tests.unit.client.scripted_cluster import BROKER_ADDRESS, ScriptedCluster
 

@@ -8,7 +8,7 @@ from kafkaproto.client.endpoint_probe import Occupant, probe_endpoint
 from kafkaproto.client.errors import WrongNodeError
 from kafkaproto.client.node_configs import read_static_voters
 from kafkaproto.client.node_probe import probe_members
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import DescribeClusterResponse, FetchResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLUSTER_ID, SILENCE

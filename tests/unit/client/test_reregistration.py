@@ -16,7 +16,7 @@ import trio
 from kafkaproto.client import AdminError, ErrorCode, GuardError
 from kafkaproto.client.decommission import READ_BACK_S, SILENCE_S, open_registration
 from kafkaproto.client.registrations import get_feature_ranges
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import (
     ControllerRegistrationResponse,
     RegisterBrokerRecord,

@@ -10,7 +10,7 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClusterIdError
 from kafkaproto.client.node_probe import probe_members
 from kafkaproto.client.observation import Observation
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import UnregisterControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.unit.client.scripted import CLOSE, SILENCE

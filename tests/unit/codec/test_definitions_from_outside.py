@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto import SchemaError, SchemaSet, UnsupportedVersionError
-from kafkaproto.compiler.functions import source_of
+from kafkaproto.backends.compiler.functions import source_of
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages.classes import class_of
 from kafkaproto.schema import limits

@@ -59,9 +59,9 @@ def test_message_brings_only_its_own_module() -> None:
 def test_secrets_module_is_loaded_only_by_repr() -> None:
     """``repr`` hides secrets without loading the config definitions (C8 in docs/dev/requirements.md)."""
     code = "from kafkaproto.messages import ConfigRecord\nrecord = ConfigRecord(name='my.own', value='x')"
-    assert "kafkaproto.secrets" not in list_loaded_modules(code)
+    assert "kafkaproto.schema.secrets" not in list_loaded_modules(code)
     loaded = list_loaded_modules(f"{code}\nassert '[hidden]' in repr(record)")
-    assert "kafkaproto.secrets" in loaded
+    assert "kafkaproto.schema.secrets" in loaded
     assert not loaded & {"kafkaproto.config", "kafkaproto.explanation", *SLOW_IMPORTS}
 
 

@@ -14,6 +14,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto import EncodeError, JsonFormError, Message, UnknownTag
+from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
     ApiVersionsResponse,
@@ -29,7 +30,6 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.describe_client_quotas_response import EntryData, ValueData
 from kafkaproto.messages.fetch_snapshot_response import PartitionSnapshot, TopicSnapshot
-from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 SAMPLE_UUID = uuid.UUID(bytes=bytes(range(16)))
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from kafkaproto.properties import Entry, EscapeError, entries
+from kafkaproto.common.properties import Entry, EscapeError, entries
 from tests.growth import grows_in_proportion
 
 

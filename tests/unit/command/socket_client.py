@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 
 from kafkaproto import SchemaSet
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,

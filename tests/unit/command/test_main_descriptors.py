@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     UnregisterControllerRequest,

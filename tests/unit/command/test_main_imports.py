@@ -12,7 +12,7 @@ from tests.unit.command.process import TIMEOUT_S
 
 LAZY_PACKAGES = (
     "kafkaproto.client",
-    "kafkaproto.compiler",
+    "kafkaproto.backends.compiler",
     "kafkaproto.config",
     "kafkaproto.kraft.binaries",
     "kafkaproto.kraft.controller_rules.configs",

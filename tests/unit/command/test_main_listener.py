@@ -6,7 +6,7 @@ import socket
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,

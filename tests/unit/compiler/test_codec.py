@@ -12,6 +12,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto import DecodeError, UnknownTag
+from kafkaproto.backends.reference.codec import ReferenceCodec
 from kafkaproto.codec import Codec
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages import (
@@ -19,7 +20,6 @@ from kafkaproto.messages import (
     UnregisterControllerRequest,
 )
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
-from kafkaproto.reference.codec import ReferenceCodec
 from tests.property.all_paths import decode_with_all, encode_with_all, get_codec
 
 MAX_STRING_BYTES = 32767

@@ -1,4 +1,4 @@
-"""Tests ``python -m kafkaproto.compiler``, which prints the generated source of a codec."""
+"""Tests ``python -m kafkaproto.backends.compiler``, which prints the generated source of a codec."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def encode(message):
 
 
 def run_compiler(*arguments: str) -> subprocess.CompletedProcess[str]:
-    command = [sys.executable, "-m", "kafkaproto.compiler", *arguments]
+    command = [sys.executable, "-m", "kafkaproto.backends.compiler", *arguments]
     return subprocess.run(command, capture_output=True, text=True, check=False)
 
 

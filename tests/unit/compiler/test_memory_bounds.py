@@ -11,8 +11,8 @@ from contextlib import suppress
 import pytest
 
 import kafkaproto
+from kafkaproto.backends.compiler import runtime
 from kafkaproto.codec import REFUSALS
-from kafkaproto.compiler import runtime
 from kafkaproto.messages import (
     CreateTopicsRequest,
     FetchResponse,
@@ -25,7 +25,7 @@ from tests.property.all_paths import decode_with_all, get_codec
 
 MAX_PEAK_BYTES = 100_000
 """Far less than any of the declared lengths would need."""
-# The cache limits of kafkaproto.compiler.runtime, and enough lengths to exceed them.
+# The cache limits of kafkaproto.backends.compiler.runtime, and enough lengths to exceed them.
 MAX_CACHED_LENGTHS = 128
 MAX_CACHED_PACKERS = 512
 MANY_LENGTHS = range(1, 3000)

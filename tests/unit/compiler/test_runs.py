@@ -15,7 +15,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto import Message, UnknownTag
-from kafkaproto.compiler.runtime import Shape, Shapes
+from kafkaproto.backends.compiler.runtime import Shape, Shapes
 from kafkaproto.messages import ApiVersionsResponse, MetadataResponse
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.metadata_response import MetadataResponsePartition, MetadataResponseTopic

@@ -9,7 +9,7 @@ import base64
 from collections.abc import Callable
 
 from kafkaproto import SchemaSet
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     ConfigRecord,

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import ConfigOperation
+from kafkaproto.common.constants import ConfigOperation
 from kafkaproto.messages import ConfigRecord
 from tests.unit.config.canary import (
     BROKER,

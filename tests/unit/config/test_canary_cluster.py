@@ -17,8 +17,8 @@ from typing import NamedTuple
 import pytest
 
 from kafkaproto import SchemaSet
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.config.secrets import HIDDEN
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import AlterConfigsRequest, CreateTopicsRequest, DescribeConfigsRequest
 from kafkaproto.messages import IncrementalAlterConfigsRequest as IncrementalRequest
 from kafkaproto.messages import alter_configs_request as alter

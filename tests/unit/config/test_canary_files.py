@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.messages import ConfigRecord, FetchResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.fetch_response import FetchableTopicResponse, PartitionData

@@ -13,7 +13,7 @@ import pytest
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.configs import ConfigChange, ConfigEntry, Synonym
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from tests.unit.config.canary import (
     CANARY,

@@ -12,15 +12,15 @@ from collections.abc import Callable, Iterator
 
 import pytest
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.secrets import hide_in_form
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.layout import nodes
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages.base import Message
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.schema.model import ArrayType, Primitive
-from kafkaproto.secrets import SECRETS, Secret, hides_alone, is_open, may_be_in, secret_of
+from kafkaproto.schema.secrets import SECRETS, Secret, hides_alone, is_open, may_be_in, secret_of
 from tests.unit.config.canary import CANARY, CODEC, leaks
 
 PUBLIC_BYTES_FIELDS = {

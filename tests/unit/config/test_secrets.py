@@ -16,6 +16,7 @@ from pathlib import Path
 import pytest
 
 import kafkaproto
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config import validators
 from kafkaproto.config.builtin import broker_configs, topic_configs
 from kafkaproto.config.constraints import Constraint, Constraints
@@ -24,7 +25,6 @@ from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form, is_ope
 from kafkaproto.config.static import collect_static_configs
 from kafkaproto.config.validators import Check
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
     CreateTopicsRequest,

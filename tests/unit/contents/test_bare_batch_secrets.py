@@ -9,7 +9,7 @@ from functools import partial
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.contents.bare_batches import explain_batches
 from kafkaproto.contents.metadata_detection import _SAMPLED_RECORDS
 from kafkaproto.messages import ConfigRecord, NoOpRecord, UserScramCredentialRecord

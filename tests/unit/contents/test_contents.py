@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator
 import pytest
 
 from kafkaproto import Explanation, Message, SchemaSet
-from kafkaproto.constants import METADATA_TOPIC_ID, ConfigResourceType
+from kafkaproto.common.constants import METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.contents import expand_nested
 from kafkaproto.explanation.rows import Kind
 from kafkaproto.explanation.text import plain_text

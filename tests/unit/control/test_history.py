@@ -9,7 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import IncrementalAlterConfigsRequest
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.protocol.addresses import Address

@@ -5,7 +5,7 @@ from __future__ import annotations
 import uuid
 from typing import Any
 
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.messages import FetchRequest, FetchResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic, ReplicaState
 from kafkaproto.messages.fetch_response import PartitionData

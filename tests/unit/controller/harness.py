@@ -9,7 +9,7 @@ from typing import Any, TypeVar
 
 import trio
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS, AclOperation, SecurityProtocol
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS, AclOperation, SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.messages import (
     ApiVersionsRequest,

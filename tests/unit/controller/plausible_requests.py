@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.constants import (
+from kafkaproto.common.constants import (
     CONTROLLER_ENDPOINTS,
     AclOperation,
     AclPermission,

@@ -9,7 +9,7 @@ import logging
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS, AclOperation, AclPermission, AclResourceType
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS, AclOperation, AclPermission, AclResourceType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,

@@ -14,7 +14,7 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (
     ApiVersionsRequest,

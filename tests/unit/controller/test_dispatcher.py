@@ -10,7 +10,7 @@ import inspect
 import trio
 import trio.testing
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, UnregisterControllerRequest
 from mockcontroller.exchange.requests import Reply
 from mockcontroller.state.committer import HeldCommitter

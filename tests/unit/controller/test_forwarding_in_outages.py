@@ -4,7 +4,7 @@ import pytest
 import trio
 
 from kafkaproto.client import AdminClient
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     DescribeQuorumRequest,
     DescribeQuorumResponse,

@@ -10,7 +10,7 @@ from __future__ import annotations
 import trio
 import trio.testing
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,

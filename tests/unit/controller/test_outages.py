@@ -6,7 +6,7 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER

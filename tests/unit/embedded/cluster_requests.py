@@ -8,7 +8,7 @@ import trio
 
 from kafkaproto import SchemaSet
 from kafkaproto.client import AdminClient, ClientConfig
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES

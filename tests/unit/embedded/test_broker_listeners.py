@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import (
     ApiVersionsRequest,

@@ -7,7 +7,7 @@ from itertools import filterfalse
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     AlterConfigsRequest,
     AlterUserScramCredentialsRequest,

@@ -9,8 +9,8 @@ import pytest
 
 import kafkaproto
 from kafkaproto import Explanation, UnknownTag
+from kafkaproto.common.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.config.secrets import hide_in_form
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.explanation.text import plain_text
 from kafkaproto.messages import ConfigRecord, FetchResponse, IncrementalAlterConfigsRequest, UnregisterControllerRequest
 from kafkaproto.messages.fetch_response import FetchableTopicResponse, PartitionData

@@ -5,11 +5,11 @@ from dataclasses import FrozenInstanceError, fields, replace
 
 import pytest
 
+from kafkaproto.backends.reference.primitives import Input
 from kafkaproto.explanation import Row
 from kafkaproto.explanation.outlines import get_outline
 from kafkaproto.explanation.reading import find_end, iter_rows
 from kafkaproto.explanation.tracing import trace
-from kafkaproto.reference.primitives import Input
 from tests.bench.large_messages import build_metadata_response
 from tests.golden.corpora import load_rows
 from tests.property.codec_cases import note_case

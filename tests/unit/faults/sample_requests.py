@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from kafkaproto import Message, SchemaSet
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller import AsyncMockCluster
 from mockcontroller.controller.controller import Controller

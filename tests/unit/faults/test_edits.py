@@ -4,7 +4,7 @@ from contextlib import aclosing
 
 import pytest
 
-from kafkaproto.constants import BROKER_ENDPOINTS
+from kafkaproto.common.constants import BROKER_ENDPOINTS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running

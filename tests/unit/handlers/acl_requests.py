@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import (

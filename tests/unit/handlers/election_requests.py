@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     BeginQuorumEpochRequest,
     EndQuorumEpochRequest,

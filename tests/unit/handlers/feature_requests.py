@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
 from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from tests.unit.controller.harness import Peer

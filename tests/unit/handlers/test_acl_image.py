@@ -2,7 +2,7 @@
 
 import uuid
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acls import Acls
 from kafkaproto.messages import (
     AccessControlEntryRecord,

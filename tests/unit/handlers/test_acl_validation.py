@@ -5,7 +5,7 @@ The expected errors are those of real 4.4.0 and 4.2.1 controllers. `build_acl` r
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
     DeleteAclsRequest,

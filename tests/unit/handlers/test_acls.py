@@ -7,7 +7,7 @@ every ACL. `delete_acls` returns each filter's error code and the resource names
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
     CreateAclsResponse,

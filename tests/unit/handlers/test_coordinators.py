@@ -6,7 +6,7 @@ A request that the mock cannot simulate gets a retriable error, and the log reco
 
 import pytest
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from tests.unit.handlers.combined_node import NODE_ID

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.messages import (
     CreateTopicsRequest,
     CreateTopicsResponse,

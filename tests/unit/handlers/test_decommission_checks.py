@@ -10,7 +10,7 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import VotersRecord
 from kafkaproto.messages.voters_record import Voter

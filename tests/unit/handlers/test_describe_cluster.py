@@ -6,7 +6,7 @@ Requirement ids (d8) refer to docs/dev/requirements.md.
 
 import pytest
 
-from kafkaproto.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, AclOperation
+from kafkaproto.common.constants import BROKER_ENDPOINTS, CONTROLLER_ENDPOINTS, AclOperation
 from kafkaproto.messages import (
     DescribeClusterRequest,
     DescribeClusterResponse,

@@ -7,7 +7,7 @@ Ids such as C8 refer to docs/dev/requirements.md.
 
 import pytest
 
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,

@@ -5,7 +5,7 @@ The expected responses are those of real controllers: docs/dev/kafka-behaviour.m
 
 import pytest
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import (
     DescribeQuorumRequest,
     DescribeQuorumResponse,

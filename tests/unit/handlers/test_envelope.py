@@ -8,7 +8,7 @@ import pytest
 import trio
 
 import kafkaproto
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DeleteTopicsRequest,

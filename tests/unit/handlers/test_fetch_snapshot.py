@@ -4,7 +4,7 @@ from contextlib import asynccontextmanager
 
 import pytest
 
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, SnapshotId, TopicSnapshot
 from kafkaproto.protocol.error_codes import ErrorCode

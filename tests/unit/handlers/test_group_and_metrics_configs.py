@@ -5,7 +5,7 @@ The expected results are those of a real 4.4.0 controller for the same requests.
 
 import pytest
 
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import (
     ConfigRecord,

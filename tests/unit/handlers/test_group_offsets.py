@@ -5,7 +5,7 @@
 
 import pytest
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.protocol.error_codes import ErrorCode
 
 GROUP = "billing"

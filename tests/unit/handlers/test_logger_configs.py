@@ -7,7 +7,7 @@ import logging
 
 import pytest
 
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.configs.loggers import LEVELS
 from tests.unit.controller.harness import running_controller

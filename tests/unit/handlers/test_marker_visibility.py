@@ -5,7 +5,7 @@ Encoding A only appends the marker to a registration. A+G also widens its featur
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS, METADATA_TOPIC
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS, METADATA_TOPIC
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DescribeClusterRequest,

@@ -1,6 +1,6 @@
 """The settings that a mock node reports as its own, as if it had read them from server.properties."""
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from mockcontroller.decisions.configs.static_configs import list_static_configs

@@ -10,7 +10,7 @@ import uuid
 import pytest
 
 from kafkaproto import messages
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import describe_quorum_request, fetch_snapshot_request
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey

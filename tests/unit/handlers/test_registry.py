@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.messages import BeginQuorumEpochRequest, BeginQuorumEpochResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode

@@ -1,6 +1,6 @@
 """The static configs that a node describes agree with its listeners, its registration and the other nodes."""
 
-from kafkaproto.constants import ConfigResourceType, ConfigSource
+from kafkaproto.common.constants import ConfigResourceType, ConfigSource
 from mockcontroller import running, running_cluster
 from tests.unit.broker_role.requests import send
 

@@ -11,7 +11,7 @@ import uuid
 
 import pytest
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.controller.harness import running_controller

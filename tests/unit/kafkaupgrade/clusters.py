@@ -7,7 +7,7 @@ import uuid
 from dataclasses import replace
 from typing import NamedTuple
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.kraft.metadata.registrations import Endpoint

@@ -13,7 +13,7 @@ import uuid
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
     RegisterControllerRecord,

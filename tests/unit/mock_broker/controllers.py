@@ -11,7 +11,7 @@ import trio
 import trio.testing
 
 from kafkaproto.client import Address
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,

@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.client import Address
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.mock_broker.settings import BrokerSettings

@@ -21,11 +21,11 @@ from pathlib import Path
 import pytest
 
 from kafkaproto import Message
+from kafkaproto.backends.native import backend
 from kafkaproto.errors import EncodeError, Refused
 from kafkaproto.messages import ApiVersionsResponse, MetadataRequest, UnregisterControllerRequest
 from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
-from kafkaproto.native import backend
 from kafkaproto.records import BatchError, Compression, Header, Record, decode_batch, encode_batch
 from kafkaproto.records.batch import HEADER
 from tests.property.all_paths import get_codec
@@ -180,7 +180,7 @@ def test_neither_successful_nor_rejected_calls_leak_memory(seed: int) -> None:
 
 def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
     """A class may hold its own codec. The garbage collector finds such a cycle."""
-    from kafkaproto.native.program import program  # Needs the C extension, which may be missing.
+    from kafkaproto.backends.native.program import program  # Needs the C extension, which may be missing.
 
     class TemporaryRequest(UnregisterControllerRequest):
         __slots__ = ()

@@ -12,11 +12,11 @@ from typing import NamedTuple
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.backends.native import backend
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.errors import DecodeError
 from kafkaproto.messages import ConfigRecord, NoOpRecord, PartitionChangeRecord
 from kafkaproto.messages.base import Message
-from kafkaproto.native import backend
 from kafkaproto.protocol.prefixes import encode_metadata_record
 from kafkaproto.records.backend import Programs
 from kafkaproto.records.batch import HEADER, decode_batch

@@ -11,10 +11,10 @@ from collections.abc import Callable
 import pytest
 
 from kafkaproto import DecodeError, SchemaSet
+from kafkaproto.backends.native import backend
 from kafkaproto.errors import Refused
 from kafkaproto.layout.nodes import MAX_ELEMENTS, MAX_TAGS, MAX_TEXT
 from kafkaproto.messages import MetadataRequest, UnregisterControllerRequest
-from kafkaproto.native import backend
 from tests.property.all_paths import get_codec
 from tests.unit.codec.samples import encode_varint
 from tests.unit.native.c_codec import read_in_c

@@ -14,7 +14,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto import SchemaSet
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey

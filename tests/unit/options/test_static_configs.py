@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType, ConfigSource, UpgradeType
+from kafkaproto.common.constants import ConfigResourceType, ConfigSource, UpgradeType
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster

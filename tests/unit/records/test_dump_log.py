@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 import kafkaproto
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
     EndTxnMarker,

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.messages.quorum_state_data import Voter
 from kafkaproto.records import FileError

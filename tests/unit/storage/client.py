@@ -7,7 +7,7 @@ import uuid
 from types import TracebackType
 from typing import Self
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,

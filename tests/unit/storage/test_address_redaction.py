@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS, ConfigResourceType
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS, ConfigResourceType
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.messages import (
     DescribeClusterRequest,

@@ -15,7 +15,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.messages import (
     ApiVersionsRequest,
     DescribeConfigsRequest,

@@ -6,13 +6,13 @@ import pytest
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.remote_log import read_cluster
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import ConfigRecord, DelegationTokenRecord, UserScramCredentialRecord
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller import running, running_cluster
 from mockcontroller.security.oauth_tokens import HANDLER, UNSECURED

@@ -14,10 +14,10 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.records.state_files import read_meta_properties
-from kafkaproto.uuids import random_uuid, uuid_to_text
 from mockcontroller.state.raft import NO_LEADER
 from tests.unit.kraft.log_reading.samples import CLUSTER_ID, END_OFFSET, QUORUM_STATE_EPOCH, write_cluster_directory
 from tests.unit.storage.store_opening import expect_open_error, using_store, write_identity

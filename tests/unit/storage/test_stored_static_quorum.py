@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.messages import (
     LeaderChangeMessage,
     UpdateFeaturesRequest,

@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from everyfault.command import main as every_fault
-from kafkaproto.native import backend
+from kafkaproto.backends.native import backend
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaupgrade.commands import kafka_upgrade

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.plan import Plan
 from tests.programs import require_gnu_tar

@@ -11,7 +11,7 @@ import pytest
 from kafkaproto import DecodeError, SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.removed_versions import LABEL, explain_request, is_removed, removed_schemas
-from kafkaproto.secrets import SECRETS
+from kafkaproto.schema.secrets import SECRETS
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.unit.tools.inspect.explain_runs import run
 from tests.unit.user_files.samples import DATA

@@ -16,7 +16,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from everyfault.cases.broker_apis import LEADER_APIS
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from mockcontroller.broker_role.registration import MOVES_PER_BATCH, build_replica_move
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.events import find_partition

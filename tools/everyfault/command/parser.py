@@ -11,7 +11,7 @@ from everyfault.cases.fault_specs import DEFAULT_FAULTS
 from everyfault.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, RiskCode
 from everyfault.entry_points import USABLE
 from everyfault.modes import SETTING_DEFAULTS
-from kafkaproto.text_files import MAX_FILE_BYTES
+from kafkaproto.common.text_files import MAX_FILE_BYTES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 from kafkaupgrade.text.wording import format_count
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from enum import Enum, auto
 from typing import NamedTuple
 from urllib.parse import quote, unquote
 
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 
 SECRET_WORD = (
     r"(?:pass(?:w(?:or)?d|phrase)|(?<!by)pass(?![a-z])|(?<![a-z])pw(?![a-z])|pwd|secret|token|credentials?"

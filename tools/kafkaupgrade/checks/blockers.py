@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from itertools import islice
 from typing import TYPE_CHECKING, Protocol
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour
 from kafkaproto.kraft.controller_rules.features import Cause, FeatureContext, Rejection, Update, find_rejections
 from kafkaproto.kraft.metadata.image import Image

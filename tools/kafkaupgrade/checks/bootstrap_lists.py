@@ -14,7 +14,7 @@ from enum import Enum, auto
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
+from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.rules.addresses import find_recorded_address
 from kafkaupgrade.facts.cluster import Properties

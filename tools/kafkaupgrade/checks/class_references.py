@@ -6,11 +6,11 @@ import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
+from kafkaproto.common.constants import LISTENER_PREFIX
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS, split_list
 from kafkaproto.config.providers import PROVIDERS
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import LISTENER_PREFIX
 from kafkaproto.security import jaas
 from kafkaupgrade.checks.patch_conditions import TIERED_BROKER
 from kafkaupgrade.facts.cluster import Properties

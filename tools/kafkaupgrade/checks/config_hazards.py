@@ -22,18 +22,18 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
 
+from kafkaproto.common.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.repairs import repair_node_config, repair_value
 from kafkaproto.config.values import TRIMMED
-from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.kraft.controller_rules import release_changes as changes
 from kafkaproto.kraft.controller_rules.configs.findings import Finding
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, is_since, release_number
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade.checks.static_validation import hide_unknowns, validate_start
 from kafkaupgrade.checks.successors import is_valid_for_successors, may_shadow_broker, may_shadow_topics
 from kafkaupgrade.facts.cluster import Properties

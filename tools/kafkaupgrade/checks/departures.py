@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
 from kafkaupgrade.checks.bootstrap_lists import format_correction, list_stranded_nodes
 from kafkaupgrade.checks.findings import Finding, OutageKind, Severity

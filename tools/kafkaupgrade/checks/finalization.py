@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from functools import partial
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.kraft.controller_rules.behaviour import VANILLA, Behaviour
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE

@@ -9,13 +9,13 @@ from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import NamedTuple
 
+from kafkaproto.common.constants import LISTENER_PREFIX, MIN_INSYNC_REPLICAS
 from kafkaproto.config.builtin import cluster_wide_at_listeners, definitions, only_at_listeners
 from kafkaproto.config.precedence import list_sources, resolve, split_override
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import LISTENER_PREFIX, MIN_INSYNC_REPLICAS
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.schema.config_facts import listener_suffix
-from kafkaproto.secrets import HIDDEN, shown
+from kafkaproto.schema.secrets import HIDDEN, shown
 from kafkaupgrade.checks.start_replay import SNAPSHOT_CONFIGS, StoredConfigs, choose_known_release, select_applied
 from kafkaupgrade.checks.static_validation import complete_next_file
 from kafkaupgrade.facts.cluster import Properties

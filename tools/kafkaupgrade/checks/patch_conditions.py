@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from kafkaupgrade.checks.static_validation import is_whole_file
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import read_setting

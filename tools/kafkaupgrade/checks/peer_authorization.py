@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from enum import Enum, auto
 from typing import NamedTuple
 
-from kafkaproto.constants import AclOperation, AclPermission
+from kafkaproto.common.constants import AclOperation, AclPermission
 from kafkaproto.kraft.controller_rules.authorizer import EVERYBODY, Requester, StandardAuthorizer
 from kafkaproto.kraft.metadata.acls import CLUSTER, WILDCARD, Acl, Acls
 from kafkaupgrade.checks.builtin_plugins import STANDARD_AUTHORIZER

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from kafkaproto.constants import PROCESS_ROLES, STATIC_VOTERS
+from kafkaproto.common.constants import PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.checks.blockers import advise_unregistering
 from kafkaupgrade.checks.departures import advise_on_departure

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaupgrade.checks.reconfiguration import Reconfiguration, find_rejections
 from kafkaupgrade.checks.start_replay import StoredConfigs, read_snapshot_period_ms

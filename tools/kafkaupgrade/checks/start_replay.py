@@ -18,6 +18,7 @@ from dataclasses import replace
 from functools import cache
 from typing import NamedTuple
 
+from kafkaproto.common.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.config.builtin import (
     cluster_wide_at_listeners,
     definitions,
@@ -28,12 +29,11 @@ from kafkaproto.config.builtin import (
 )
 from kafkaproto.config.node_rules import OLDEST_MEASURED, validate_node
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import LISTENER_PREFIX, ConfigResourceType
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import is_since
 from kafkaproto.schema.config_facts import listener_suffix
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade.checks.reconfiguration import Reconfiguration, Rejection, find_rejections, is_compared_with_file
 from kafkaupgrade.checks.start_doubts import Doubt, depends_on_local_files, find_reporter_doubts, find_store_doubts
 from kafkaupgrade.checks.static_validation import hide_unknowns, is_whole_file

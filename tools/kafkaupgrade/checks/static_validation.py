@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kafkaproto.common.constants import PROCESS_ROLES
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS
 from kafkaproto.config.node_rules import OLDEST_MEASURED, find_contradictions, validate_node
 from kafkaproto.config.node_rules.node_config import NodeConfig
 from kafkaproto.config.providers import PROVIDERS
 from kafkaproto.config.values import ConfigType
-from kafkaproto.constants import PROCESS_ROLES
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import broker_synonym, definitions
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.release_changes import Removal
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaupgrade.checks.static_validation import is_whole_file

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.messages.base import ZERO_UUID
-from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown

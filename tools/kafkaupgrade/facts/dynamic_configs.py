@@ -6,9 +6,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from functools import cached_property
 from types import MappingProxyType
 
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import Violation
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.facts.config_history import ConfigHistory
 from kafkaupgrade.facts.node_settings import parse_min_isr

@@ -8,9 +8,9 @@ import socket
 from collections.abc import Mapping
 from contextlib import suppress
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.members import Member

@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.controller_rules.decommission import PERMISSIVE_HIGHEST
 from kafkaproto.kraft.controller_rules.features import LACKS_IT, range_map
 from kafkaproto.kraft.metadata.acls import CLUSTER, Acl

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.endpoints import list_described_values, list_endpoints, normalize_address

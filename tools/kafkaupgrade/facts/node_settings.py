@@ -11,15 +11,15 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import TYPE_CHECKING
 
-from kafkaproto.config import node_listeners
-from kafkaproto.config.values import ConfigError, whole_number
-from kafkaproto.constants import (
+from kafkaproto.common.constants import (
     DEFAULT_MIN_INSYNC_REPLICAS,
     MIN_INSYNC_REPLICAS,
     PROCESS_ROLES,
     QUORUM_BOOTSTRAP_SERVERS,
     STATIC_VOTERS,
 )
+from kafkaproto.config import node_listeners
+from kafkaproto.config.values import ConfigError, whole_number
 from kafkaproto.protocol.addresses import Address, parse_addresses, parse_voter_list
 from kafkaupgrade.facts.unknown import Unknown
 

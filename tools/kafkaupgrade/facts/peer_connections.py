@@ -13,11 +13,17 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from enum import StrEnum
 
+from kafkaproto.common.constants import (
+    ANONYMOUS,
+    SHARE_STATE_TOPIC,
+    TRANSACTIONS_TOPIC,
+    ConfigResourceType,
+    SecurityProtocol,
+)
+from kafkaproto.common.constants import PRINCIPAL_MAPPING_RULES as CERTIFICATE_RULES
 from kafkaproto.config import node_listeners
 from kafkaproto.config.precedence import CLIENT_AUTH, SERVER_HANDLER, choose_inter_broker_source
 from kafkaproto.config.values import ConfigError
-from kafkaproto.constants import ANONYMOUS, SHARE_STATE_TOPIC, TRANSACTIONS_TOPIC, ConfigResourceType, SecurityProtocol
-from kafkaproto.constants import PRINCIPAL_MAPPING_RULES as CERTIFICATE_RULES
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.protocol.scram import MECHANISMS as SCRAM_MECHANISMS
 from kafkaproto.security import jaas

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, cast
 
 from kafkaproto.kraft.metadata.keyed_records import ScramCredentials
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys, salt_password
-from kafkaproto.secrets import HIDDEN_KEY
+from kafkaproto.schema.secrets import HIDDEN_KEY
 from kafkaupgrade.facts.unknown import REPLACED_IN_COPY, Unknown
 
 if TYPE_CHECKING:

@@ -11,16 +11,16 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 from typing import Self
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import find_contradictions
 from kafkaproto.config.node_rules.node_config import NodeConfig
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.record_copy import RecordCopy
 from kafkaproto.kraft.log_reading.replay import Progress
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.checks.start_doubts import REPORTERS
 from kafkaupgrade.checks.start_replay import StoredConfigs

@@ -20,8 +20,8 @@ from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, error_name
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import Probe, select_source
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType, ConfigSource
 from kafkaproto.config.limits import list_limit_changes
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType, ConfigSource
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_TOPIC_CONFIGS
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import (
@@ -37,7 +37,7 @@ from kafkaproto.messages.describe_configs_response import DescribeConfigsResourc
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.messages.metadata_response import MetadataResponsePartition
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade.checks.feature_switches import CLEANUP_POLICY
 from kafkaupgrade.checks.notes.table import CONFIG_PROVIDERS, list_topic_configs
 from kafkaupgrade.checks.patch_conditions import PATCH_TOPIC_CONFIGS

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import cast
 
 from kafkaproto.client.errors import ClientError
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.log_reading.errors import LoadError
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.log import Batch

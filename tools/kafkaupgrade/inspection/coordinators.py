@@ -15,7 +15,7 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, UnsupportedByServerError
-from kafkaproto.constants import OFFSETS_TOPIC
+from kafkaproto.common.constants import OFFSETS_TOPIC
 from kafkaproto.kraft.metadata.java_hash import hash_coordinator_key
 from kafkaproto.messages import (
     DescribeGroupsRequest,

@@ -14,7 +14,7 @@ from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, NotReadyError
 from kafkaproto.client.observer import MetadataObserver
-from kafkaproto.event_loops import require_trio
+from kafkaproto.common.event_loops import require_trio
 from kafkaproto.kraft.log_reading.replay import pause_gc
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.addresses import Address

@@ -16,7 +16,7 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
-from kafkaproto.constants import METADATA_TOPIC
+from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import DescribeLogDirsRequest, DescribeLogDirsResponse
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.facts.cluster import ClusterFacts

@@ -14,7 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from pathlib import Path
 
-from kafkaproto.constants import METADATA_PARTITION
+from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.messages import QuorumStateData
 from kafkaproto.records.errors import FileError

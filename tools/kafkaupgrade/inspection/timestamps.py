@@ -13,7 +13,7 @@ import trio
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
-from kafkaproto.constants import COORDINATOR_TOPICS
+from kafkaproto.common.constants import COORDINATOR_TOPICS
 from kafkaproto.messages import MetadataResponse
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode

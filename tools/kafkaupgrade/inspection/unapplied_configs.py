@@ -12,7 +12,7 @@ import trio
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.node_configs import read_own_configs
-from kafkaproto.constants import LISTENER_PREFIX
+from kafkaproto.common.constants import LISTENER_PREFIX
 from kafkaupgrade.checks.start_replay import StoredConfigs, choose_known_release, may_be_rejected, select_applied
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import Goal

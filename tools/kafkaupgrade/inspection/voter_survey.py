@@ -21,8 +21,8 @@ from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import Probe, parse_voters, select_source
 from kafkaproto.client.raft_fetch import read_leader
 from kafkaproto.client.views import Node, NodeApiVersions
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import ConfigSource
 from kafkaproto.kraft.metadata.quorum import Voter, count_majority
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.protocol.releases import KRAFT_VERSION

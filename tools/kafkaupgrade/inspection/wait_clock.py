@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import trio
 
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 
 REMINDER_S = 20
 """The silence after which a log gets a line. It leaves 10 s for a large plan, which keeps the event loop busy."""

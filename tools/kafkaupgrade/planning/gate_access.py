@@ -8,7 +8,7 @@ fetch, and if its peers do not respond either. A node that is never asked is out
 
 from __future__ import annotations
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaupgrade.checks.availability import find_default_min_isr
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.roles import DIRECTORIES_DENIED

@@ -9,12 +9,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.config.builtin import synonyms
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.schema.config_facts import listener_suffix
-from kafkaproto.secrets import is_open
+from kafkaproto.schema.secrets import is_open
 from kafkaupgrade.checks.overridden_edits import (
     ELECTION_CONFIGS,
     SECURITY_PREFIXES,

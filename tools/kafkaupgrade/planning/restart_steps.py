@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
-from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
+from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import FULL_BROKER_REGISTRATION, STATIC_VOTER_EDITS
 from kafkaproto.kraft.metadata.features import PRE_MIGRATION
 from kafkaproto.protocol.addresses import Address

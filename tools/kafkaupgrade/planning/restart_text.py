@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaupgrade.checks.patches import choose_patch
 from kafkaupgrade.facts.config_files import ConfigFile
 from kafkaupgrade.facts.situation import Situation

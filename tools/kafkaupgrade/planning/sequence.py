@@ -12,7 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.controller_rules.release_changes import MINIMUM_LEVEL
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource

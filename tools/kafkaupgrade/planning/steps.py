@@ -8,9 +8,9 @@ from dataclasses import dataclass, field
 from enum import StrEnum
 from typing import NamedTuple
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.metadata.configs import Resource
-from kafkaproto.uuids import uuid_to_text
 from kafkaupgrade.checks.blocker_report import Blocker
 from kafkaupgrade.checks.findings import Finding, Outage, Severity, list_topics_json
 from kafkaupgrade.text.document import Detail

@@ -11,7 +11,7 @@ import json
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
+from kafkaproto.common.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.situation import Situation

@@ -9,7 +9,7 @@ from collections.abc import Collection, Iterable, Mapping
 from dataclasses import replace
 from typing import TypedDict, Unpack
 
-from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
+from kafkaproto.common.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.controller_rules.release_changes import FULL_BROKER_REGISTRATION
 from kafkaproto.kraft.metadata.configs import Resource

@@ -10,7 +10,7 @@ from collections.abc import Set as AbstractSet
 from dataclasses import dataclass
 from enum import StrEnum
 
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Mapping
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.text import remedies
 from kafkaupgrade.text.advice import Advice

@@ -12,9 +12,9 @@ from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.effective import find_synonym_violations
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.configs.findings import Finding
 from kafkaproto.kraft.controller_rules.configs.inheritance import audit_inherited, audit_overrides
 from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
@@ -23,7 +23,7 @@ from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import METADATA_VERSION
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 
 _FindViolations = Callable[[int, str, str], list[Violation]]
 """Returns the violations for a resource type, a config name and a value."""

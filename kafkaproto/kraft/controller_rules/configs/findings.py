@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.definitions import Violation
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import broker_synonym
 from kafkaproto.config.definitions import ConfigKey, Violation
 from kafkaproto.config.effective import find_broken_constraint, find_effective_value
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.configs.findings import Finding
 from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource

@@ -9,11 +9,11 @@ from collections.abc import Mapping
 from functools import lru_cache
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.constraints import Constraints
 from kafkaproto.config.definitions import ConfigDef, ConfigKey, Violation
 from kafkaproto.config.values import ConfigType
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.options import ValidationSettings
 from kafkaproto.protocol.releases import RELEASES
 

@@ -25,8 +25,8 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, AclOperation, AclResourceType, ConfigResourceType
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, AclOperation, AclResourceType, ConfigResourceType
 from kafkaproto.kraft.controller_rules.release_changes import (
     GROUP_CONFIGS,
     IGNORES_REMOVED_CONFIGS,

@@ -15,8 +15,8 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterator, Mapping, Sequence
 
+from kafkaproto.common.constants import AclOperation, ConfigOperation, ConfigSource
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import AclOperation, ConfigOperation, ConfigSource
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig

@@ -20,6 +20,7 @@ import re
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.config.builtin import (
     broker_fallbacks,
     broker_synonym,
@@ -31,7 +32,6 @@ from kafkaproto.config.builtin import (
 )
 from kafkaproto.config.definitions import ConfigDef, ConfigError, ConfigKey, text_of
 from kafkaproto.config.values import ConfigType, parse_value
-from kafkaproto.constants import ConfigSource
 from kafkaproto.kraft.controller_rules.configs.rules import release_of_definitions
 from kafkaproto.kraft.controller_rules.release_changes import (
     CLIENT_METRICS_DEFAULTS,

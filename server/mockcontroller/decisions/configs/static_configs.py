@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of

@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.values import STRICT_LISTS
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since

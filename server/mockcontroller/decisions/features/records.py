@@ -11,7 +11,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from kafkaproto.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, ConfigResourceType, UpgradeType
+from kafkaproto.common.constants import (
+    DEFAULT_MIN_INSYNC_REPLICAS,
+    MIN_INSYNC_REPLICAS,
+    ConfigResourceType,
+    UpgradeType,
+)
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update, sort_updates
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Configs, Resource
 from kafkaproto.kraft.metadata.log import PendingBatch

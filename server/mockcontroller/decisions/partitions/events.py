@@ -12,8 +12,8 @@ from functools import cache, partial
 from itertools import islice
 from typing import NamedTuple
 
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.config.values import whole_number
-from kafkaproto.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import PartitionChangeRecord, PartitionRecord
 from kafkaproto.messages.base import ZERO_UUID

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol, TypeVar
 
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID
+from kafkaproto.common.constants import METADATA_TOPIC, METADATA_TOPIC_ID
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.results import ControllerResult

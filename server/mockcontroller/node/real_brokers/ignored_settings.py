@@ -10,7 +10,7 @@ from collections.abc import Iterator, Mapping
 from difflib import get_close_matches
 from typing import TYPE_CHECKING
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, RELEASES
 from kafkaproto.schema.config_facts import config_facts

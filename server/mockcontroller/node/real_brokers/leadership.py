@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.constants import COORDINATOR_TOPICS
+from kafkaproto.common.constants import COORDINATOR_TOPICS
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.metadata.java_hash import hash_coordinator_key
 from kafkaproto.protocol.error_codes import ErrorCode

@@ -6,7 +6,7 @@ metadata.version 23.
 
 from __future__ import annotations
 
-from kafkaproto.constants import ConfigResourceType, UpgradeType
+from kafkaproto.common.constants import ConfigResourceType, UpgradeType
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.quorum import Voter

@@ -1,6 +1,6 @@
 """How every-fault reports a config whose value differs from that of the run without faults."""
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from mockcontroller import every_fault
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (

@@ -12,7 +12,7 @@ import pytest
 from everyfault.cases.outcomes import Outcome
 from everyfault.report.junit import write_junit
 from everyfault.report.page import write_page
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from mockcontroller import every_fault
 from tests.unit.broker_role.requests import send
 from tests.unit.failure_points.broker_clients import (

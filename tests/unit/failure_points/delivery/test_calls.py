@@ -18,7 +18,7 @@ from everyfault.modes import build_settings
 from everyfault.report.redaction import Redactor
 from everyfault.rerun_commands import format_arguments
 from kafkaproto.kraft.controller_rules.options import OptionError
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from mockcontroller.node.plan import Plan
 
 from .runs import build_baseline, build_case, build_run

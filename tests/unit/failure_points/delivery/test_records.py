@@ -8,13 +8,13 @@ from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.subject.input_records import load_input_records
 from everyfault.application.subject.key_hash import hash_key
 from everyfault.process.client_result import ClientResult
+from kafkaproto.common.text_files import MAX_FILE_BYTES
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import EndTxnMarker
 from kafkaproto.messages.fetch_response import AbortedTransaction, PartitionData
 from kafkaproto.protocol.prefixes import ControlRecordType
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.records.entries import encode_control_record
-from kafkaproto.text_files import MAX_FILE_BYTES
 from tests.unit.docs.pages import read_manual
 
 ORDER = b'{"id": 7, "at": 1234}'

@@ -5,7 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES, release_number, release_of
 from kafkaupgrade import render_text

@@ -11,7 +11,7 @@ import pytest
 from kafkaproto.kraft.metadata.keyed_records import ScramCredentials
 from kafkaproto.messages import UserScramCredentialRecord
 from kafkaproto.protocol.scram import MECHANISMS, ScramKeys
-from kafkaproto.secrets import HIDDEN_KEY
+from kafkaproto.schema.secrets import HIDDEN_KEY
 from kafkaupgrade import check_health, check_stop, render_text
 from kafkaupgrade.checks.findings import Severity
 from kafkaupgrade.checks.rules.peer_credentials import nodes_can_authenticate

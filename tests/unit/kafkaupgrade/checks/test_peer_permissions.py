@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, ConfigResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, ConfigResourceType, PatternType
 from kafkaproto.kraft.metadata.acls import CLUSTER, Acl, AclPattern
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.image import Image

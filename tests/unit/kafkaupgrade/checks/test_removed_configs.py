@@ -9,7 +9,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.checks import config_hazards
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaupgrade import check_stop, render_text
 from kafkaupgrade.checks.findings import Severity

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaupgrade import Unknown
 from kafkaupgrade.facts.cluster import StaticConfig

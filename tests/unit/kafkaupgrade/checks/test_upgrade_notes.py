@@ -5,7 +5,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kafkaproto.constants import TRANSACTIONS_TOPIC, ConfigResourceType
+from kafkaproto.common.constants import TRANSACTIONS_TOPIC, ConfigResourceType
 from kafkaproto.kraft.controller_rules import release_changes
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES

@@ -8,7 +8,7 @@ from typing import NamedTuple
 import trio
 
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import CreateAclsRequest, CreateAclsResponse, CreateTopicsRequest, CreateTopicsResponse
 from kafkaproto.messages.create_acls_request import AclCreation
 from kafkaproto.messages.create_topics_request import CreatableTopic, CreatableTopicConfig

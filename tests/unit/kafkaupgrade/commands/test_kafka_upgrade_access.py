@@ -5,7 +5,7 @@ A plan's stop check is the ``ok-to-stop`` command that precedes a restart.
 
 import pytest
 
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from mockcontroller import running
 from tests.compatibility.commands import reserve_address
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (

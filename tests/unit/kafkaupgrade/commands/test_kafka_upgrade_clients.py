@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from kafkaproto.constants import AclResourceType
+from kafkaproto.common.constants import AclResourceType
 from kafkaproto.tools import status_line
 from kafkaupgrade import read_client_evidence
 from kafkaupgrade.commands.evidence_progress import read_evidence

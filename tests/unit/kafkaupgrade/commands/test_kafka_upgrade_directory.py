@@ -12,7 +12,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from mockcontroller import running
 from tests.plan_texts import unwrap
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (

@@ -20,7 +20,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.client import decommission
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     AccessControlEntryRecord,
 )

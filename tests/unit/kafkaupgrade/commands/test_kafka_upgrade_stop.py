@@ -6,7 +6,7 @@ After ``deny_log`` the command cannot fetch the metadata log, and must ask the b
 import pytest
 
 from kafkaproto.client.quorum_info import RUNNING_MS
-from kafkaproto.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import AclOperation, AclResourceType
 from mockcontroller import running_cluster
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     BLOCKED,

@@ -7,7 +7,7 @@ import uuid
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import PartitionRecord, TopicRecord
 from kafkaupgrade.facts.image_facts import build_facts
 from tests.unit.kafkaupgrade.config_records import build_config

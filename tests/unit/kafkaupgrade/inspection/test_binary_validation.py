@@ -10,10 +10,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade import Unknown, inspect_directory
 from kafkaupgrade.facts.cluster import StaticConfig

@@ -13,7 +13,7 @@ import pytest
 
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.errors import AdminError
-from kafkaproto.constants import METADATA_TOPIC, MIN_INSYNC_REPLICAS, ConfigResourceType, ConfigSource
+from kafkaproto.common.constants import METADATA_TOPIC, MIN_INSYNC_REPLICAS, ConfigResourceType, ConfigSource
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages import (
     DescribeConfigsResponse,

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.client import Address, ClientConfig
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade import Unknown
 from kafkaupgrade.inspection.command_options import add_connection, choose_registered_addresses

@@ -6,7 +6,7 @@ from unittest.mock import AsyncMock, Mock
 import pytest
 
 from kafkaproto.client.observer import Fetched
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages import ConfigRecord, NoOpRecord, RegisterBrokerRecord
 from kafkaproto.records.entries import metadata_batch

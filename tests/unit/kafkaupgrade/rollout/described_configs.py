@@ -1,7 +1,7 @@
 """Builds the settings that a node describes."""
 
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.config.builtin import definitions
-from kafkaproto.constants import ConfigSource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from kafkaupgrade.rollout.verification.config_comparison import record_settings
 from tests.unit.kafkaupgrade.clusters import build_cluster

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from kafkaproto.constants import ConfigSource
+from kafkaproto.common.constants import ConfigSource
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult, DescribeConfigsSynonym
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs

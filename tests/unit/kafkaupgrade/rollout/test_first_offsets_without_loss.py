@@ -4,7 +4,7 @@ import time
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     ListOffsetsRequest,

@@ -7,7 +7,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding
 from OpenSSL import SSL
 
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.listeners import Listener
 from kafkaupgrade.rollout.cluster.listener_probe import ProbeResult

@@ -10,7 +10,7 @@ from cryptography.hazmat.primitives.serialization import Encoding
 from OpenSSL import SSL
 
 from kafkaproto.client import ClientConfig
-from kafkaproto.constants import SecurityProtocol
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.listeners import Listener
 from kafkaupgrade.inspection.inputs import Inputs

@@ -6,7 +6,7 @@ from unittest import mock
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import ConfigRecord
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION

@@ -2,7 +2,7 @@
 
 from contextlib import asynccontextmanager
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     ConfigRecord,
     ElectLeadersRequest,

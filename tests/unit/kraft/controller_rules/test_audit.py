@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 import pytest
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import BrokerRegistrationChangeRecord, ConfigRecord
 from kafkaproto.protocol.error_codes import ErrorCode

@@ -6,7 +6,7 @@ import uuid
 
 import pytest
 
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acls import CLUSTER_NAME, Acl, AclPattern, Acls
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.security import Decision, Requester, StandardAuthorizer, authorizer_of

@@ -14,7 +14,7 @@ import random
 
 import pytest
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.kraft.controller_rules.decommission import mark_decommissioned
 from kafkaproto.kraft.controller_rules.features import Cause, FeatureContext, Update, find_rejections
 from kafkaproto.kraft.metadata.registrations import ControllerRegistration

@@ -5,8 +5,8 @@ from typing import NamedTuple
 
 import pytest
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config import Constraint, Constraints, collect_static_configs, validators
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.configs.audit import audit
 from kafkaproto.kraft.controller_rules.configs.rules import rules_of
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration, Brokers

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import pytest
 
-from kafkaproto.constants import UpgradeType
+from kafkaproto.common.constants import UpgradeType
 from kafkaproto.kraft.controller_rules.features import Cause, Update, sort_updates
 from kafkaproto.messages import (
     KRaftVersionRecord,

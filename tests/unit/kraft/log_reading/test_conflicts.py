@@ -16,7 +16,7 @@ import pytest
 
 from kafkaproto import messages
 from kafkaproto.client.remote_log import read_cluster
-from kafkaproto.constants import AclOperation, AclPermission, AclResourceType, ConfigResourceType, PatternType
+from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, ConfigResourceType, PatternType
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.log_reading.replay import Conflict, LoadResult

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import pytest
 
-from kafkaproto.constants import CONTROLLER_ENDPOINTS
+from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.kraft.controller_rules.release_changes import MINIMUM_LEVEL
 from kafkaproto.messages import (
     DescribeClusterRequest,

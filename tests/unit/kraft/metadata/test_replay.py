@@ -6,7 +6,7 @@ import random
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.image import Image, UnknownRecordError
 from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from kafkaproto.messages import (

@@ -5,7 +5,7 @@ import random
 import pytest
 
 from kafkaproto import messages
-from kafkaproto.constants import AclOperation
+from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from mockcontroller.handlers import describe_configs

@@ -11,7 +11,7 @@ import uuid
 
 import pytest
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.topics import Topics
 from kafkaproto.messages import (
     ClearElrRecord,

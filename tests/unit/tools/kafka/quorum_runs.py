@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import VotersRecord
 from kafkaproto.tools.kafka.kafka_metadata_quorum import main
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster, MockController
 from tests.unit.tools import in_process
 

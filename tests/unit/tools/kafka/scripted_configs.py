@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from kafkaproto.client import Address
-from kafkaproto.constants import BROKER_ENDPOINTS, ConfigResourceType
+from kafkaproto.common.constants import BROKER_ENDPOINTS, ConfigResourceType
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,

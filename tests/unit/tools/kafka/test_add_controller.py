@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockCluster, MockController
 from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
 from tests.unit.tools import in_process

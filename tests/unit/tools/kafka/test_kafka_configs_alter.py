@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.constants import ConfigOperation, ConfigResourceType
+from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
 from kafkaproto.messages import (
     IncrementalAlterConfigsRequest,
 )

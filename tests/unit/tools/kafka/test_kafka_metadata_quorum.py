@@ -9,8 +9,8 @@ import uuid
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.tools.kafka.kafka_metadata_quorum import main
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockCluster
 from tests.unit.tools import in_process

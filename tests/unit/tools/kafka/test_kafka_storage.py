@@ -9,10 +9,10 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import FeatureLevelRecord, KRaftVersionRecord, VotersRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.records.state_files import read_meta_properties
-from kafkaproto.uuids import uuid_to_text
 from tests.snapshot_reader import SnapshotReader
 from tests.unit.tools.kafka.storage_node import CLUSTER_ID, OTHER_DIRECTORY_ID, OWN_DIRECTORY_ID, Node, run_storage_tool
 

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.records.state_files import read_meta_properties
-from kafkaproto.uuids import uuid_to_text
 from tests.unit.tools.kafka.storage_node import CLUSTER_ID, Node, run_storage_tool
 
 OTHER_CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"

@@ -10,8 +10,8 @@ import pytest
 
 from kafkaproto.client.quorum import NO_DIRECTORY
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint, Replica
+from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaproto.tools.kafka.quorum_text import replication_lines, status_lines
-from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 DIRECTORY_ID_A = uuid.UUID(int=1)
 DIRECTORY_ID_B = uuid.UUID(int=2**127)

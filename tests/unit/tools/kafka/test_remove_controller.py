@@ -9,9 +9,9 @@ import uuid
 
 import pytest
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.kafka.kafka_metadata_quorum import main
-from kafkaproto.uuids import uuid_to_text
 from mockcontroller.testing.plugin import MakeMockCluster
 from tests.unit.tools.in_process import run
 from tests.unit.tools.kafka.quorum_runs import (

@@ -11,7 +11,7 @@ from everyfault.application.faults.mock_triggers import HeldRequest
 from everyfault.application.model.ledger import ACKS_ALL
 from everyfault.application.run.run_context import RunContext
 from everyfault.cases.broker_apis import GROUP_APIS, ROUTED_APIS, TRANSACTION_APIS
-from kafkaproto.constants import COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from mockcontroller.node.errors import ClusterStateError
 
 if TYPE_CHECKING:

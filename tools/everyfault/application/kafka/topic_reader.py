@@ -12,7 +12,7 @@ import trio
 
 from everyfault.application.kafka.direct_client import TIMEOUT_S, DirectClient
 from everyfault.application.model.ledger import LATEST_TIMESTAMP, READ_COMMITTED
-from kafkaproto.constants import DEBUGGING_REPLICA_ID
+from kafkaproto.common.constants import DEBUGGING_REPLICA_ID
 from kafkaproto.messages import FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic
 from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic

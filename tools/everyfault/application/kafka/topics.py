@@ -6,7 +6,7 @@ from collections.abc import Collection
 from functools import partial
 
 from everyfault.application.kafka.direct_client import DirectClient
-from kafkaproto.constants import COORDINATOR_TOPICS, ConfigResourceType
+from kafkaproto.common.constants import COORDINATOR_TOPICS, ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import (
     CreateTopicsRequest,

@@ -28,7 +28,7 @@ from everyfault.application.model.ledger import (
 from everyfault.application.model.sources import HTTP_OUTPUT, LINES
 from everyfault.application.observe.traffic import SentBatch
 from everyfault.application.run.skips import find_skipped_records
-from kafkaproto.constants import COORDINATOR_TOPICS
+from kafkaproto.common.constants import COORDINATOR_TOPICS
 from kafkaproto.records import BatchError, iter_batches
 from mockcontroller.node.errors import ClusterStateError
 

@@ -28,7 +28,7 @@ from everyfault.application.run.supervisor import Supervisor
 from everyfault.application.subject.output_command import OutputCommand
 from everyfault.application.subject.workspace import Workspace, open_workspace
 from everyfault.process.client_result import check_success
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 
 if TYPE_CHECKING:
     from everyfault.application.model.calls import CallProfile

@@ -26,7 +26,7 @@ from everyfault.application.run.service.watch import ServiceWatch
 from everyfault.cases.broker_apis import READ_APIS
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_result import ClientResult
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 
 if TYPE_CHECKING:
     from everyfault.application.run.run_fault import RunFault

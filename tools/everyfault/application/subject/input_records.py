@@ -9,9 +9,9 @@ from typing import NamedTuple
 from everyfault.application.model.settings import JSONL, NUMBERED_COUNT, DeliverySettings
 from everyfault.application.subject.json_records import RecordContent, parse_record
 from everyfault.application.subject.key_hash import hash_key
+from kafkaproto.common.text_files import TextFileError, read_text_file
 from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.records import Header
-from kafkaproto.text_files import TextFileError, read_text_file
 
 _RECORD_OVERHEAD = 8
 

@@ -10,9 +10,9 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.values import TRIMMED
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaupgrade.checks.config_hazards import list_prefixes
 from kafkaupgrade.checks.notes.notice import NODE, TOPIC, Evidence, Role, Scope, Subject

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kafkaproto.constants import TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import TRANSACTIONS_TOPIC
 from kafkaproto.kraft.controller_rules.release_changes import JWKS_URL
 from kafkaupgrade.checks.notes import authentication, auto_join, conditions, request_logging
 from kafkaupgrade.checks.notes.conditions import NodeConfig, TopicConfig, equals

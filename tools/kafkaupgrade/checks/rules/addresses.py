@@ -12,8 +12,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.config.node_listeners import LISTENERS
-from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_TOPIC_CONFIGS
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import NamedTuple
 
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.features import LACKS_IT
 from kafkaproto.protocol.releases import METADATA_VERSION, known_metadata_versions
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, report_unknown_setting, rule

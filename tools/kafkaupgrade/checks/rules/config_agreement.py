@@ -8,8 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from itertools import count
 
-from kafkaproto.constants import ANONYMOUS
-from kafkaproto.secrets import is_open
+from kafkaproto.common.constants import ANONYMOUS
+from kafkaproto.schema.secrets import is_open
 from kafkaupgrade.checks.config_differences import Comparison, Value, applies_config, compare_nodes
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, rule
 from kafkaupgrade.checks.overridden_edits import ELECTION_CONFIGS

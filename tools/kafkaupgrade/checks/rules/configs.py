@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kafkaproto.constants import STATIC_VOTERS, ConfigResourceType
+from kafkaproto.common.constants import STATIC_VOTERS, ConfigResourceType
 from kafkaproto.kraft.controller_rules import release_changes as changes
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since

@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS
-from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.constants import QUORUM_BOOTSTRAP_SERVERS
+from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS
 from kafkaupgrade.checks.bootstrap_lists import (
     BootstrapList,
     LeaderSearch,

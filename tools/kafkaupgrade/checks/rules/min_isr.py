@@ -14,7 +14,7 @@ from collections.abc import Iterator, Sequence
 from itertools import pairwise
 from typing import NamedTuple
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, BrokerValues, MinIsrChange, Value, predict_min_isr
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION

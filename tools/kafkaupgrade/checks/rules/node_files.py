@@ -10,10 +10,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
+from kafkaproto.common.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.config import node_listeners
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
 from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, METADATA_LOG_DIR, list_directories
-from kafkaproto.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from kafkaupgrade.checks.retired_roles import (

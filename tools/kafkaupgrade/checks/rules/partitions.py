@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 
-from kafkaproto.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.release_changes import CAPS_MIN_ISR
 from kafkaupgrade.checks.availability import Availability, find_default_min_isr
 from kafkaupgrade.checks.findings import (

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.constants import PROCESS_ROLES
+from kafkaproto.common.constants import PROCESS_ROLES
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_CLASSES
 from kafkaupgrade.checks.builtin_plugins import PLUGINS, STANDARD_AUTHORIZER
 from kafkaupgrade.checks.class_references import ClassReference, iter_references

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
-from kafkaproto.constants import OFFSETS_TOPIC
+from kafkaproto.common.constants import OFFSETS_TOPIC
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.service import Volume

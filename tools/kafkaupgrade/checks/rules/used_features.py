@@ -12,8 +12,8 @@ from dataclasses import replace
 from functools import partial
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.node_listeners import split_list
-from kafkaproto.constants import ConfigResourceType
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.checks import feature_switches as switches
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule

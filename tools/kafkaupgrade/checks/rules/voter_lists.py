@@ -11,7 +11,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from itertools import chain
 
-from kafkaproto.constants import STATIC_VOTERS
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address

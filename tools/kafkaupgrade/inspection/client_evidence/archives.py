@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
-from kafkaproto.tar_headers import TarHeader
+from kafkaproto.common.tar_headers import TarHeader
 
 _PAX_SPECIAL_KEYS = frozenset({"GNU.dumpdir", "GNU.volume.offset"})
 """The pax format stores an incremental listing as a directory, and the rest of a split file as a regular file."""

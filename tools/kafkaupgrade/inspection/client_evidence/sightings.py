@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import NamedTuple
 
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.schema.names import snake_case
 from kafkaupgrade.facts.client_evidence import ApiVersion, RejectedClient, is_later
 

@@ -18,7 +18,7 @@ from functools import partial
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
-from kafkaproto.tar_headers import is_tar_header
+from kafkaproto.common.tar_headers import is_tar_header
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.inspection.client_evidence.archives import (
     Member,

@@ -10,14 +10,14 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from types import MappingProxyType
 
+from kafkaproto.common.constants import STATIC_VOTERS
+from kafkaproto.common.properties import Entry, entries
+from kafkaproto.common.text_files import read_text_file
 from kafkaproto.config import ServerProperties
 from kafkaproto.config.joined_lines import holds_another_setting
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, ConfigType, whole_number
-from kafkaproto.constants import STATIC_VOTERS
-from kafkaproto.properties import Entry, entries
 from kafkaproto.protocol.addresses import parse_voter_list
-from kafkaproto.text_files import read_text_file
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.node_files import containers

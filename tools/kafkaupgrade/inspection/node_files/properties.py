@@ -9,7 +9,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Mapping
 from pathlib import Path
 
-from kafkaproto.properties import Entry
+from kafkaproto.common.properties import Entry
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.node_files.values import PLACEHOLDER, TEMPLATE, find_definition
 

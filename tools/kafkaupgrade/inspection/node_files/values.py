@@ -8,11 +8,11 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
+from kafkaproto.common.constants import LISTENER_PREFIX
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.definitions import ConfigKey
 from kafkaproto.config.joined_lines import holds_another_setting
 from kafkaproto.config.values import ConfigType
-from kafkaproto.constants import LISTENER_PREFIX
 from kafkaproto.protocol.releases import RELEASES
 from kafkaupgrade.facts.unknown import Unknown
 

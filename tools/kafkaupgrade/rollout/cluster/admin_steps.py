@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from kafkaproto.client import AdminClient, Resource
 from kafkaproto.client.errors import AdminError, ClientError, GuardError
-from kafkaproto.constants import ConfigResourceType
+from kafkaproto.common.constants import ConfigResourceType
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.steps import RemovalKind, Step
 from kafkaupgrade.rollout.cluster.access import ClusterAccess

@@ -13,8 +13,8 @@ from typing import NamedTuple, TypedDict, TypeVar
 from kafkaproto.client import ClientError
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import error_name
+from kafkaproto.common.constants import DEBUGGING_REPLICA_ID
 from kafkaproto.config.node_listeners import split_list
-from kafkaproto.constants import DEBUGGING_REPLICA_ID
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResult
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.checks.patch_conditions import RETENTION_BYTES, TIERED_TOPIC

@@ -8,7 +8,7 @@ from functools import partial
 import trio
 
 from kafkaproto.client import ClientError
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 from kafkaupgrade.rollout.actions import Hold, describe_restart
 from kafkaupgrade.rollout.context import RunContext, get_only_id
 from kafkaupgrade.rollout.endings.rollback_script import delete_script, update_script

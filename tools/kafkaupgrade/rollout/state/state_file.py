@@ -7,9 +7,9 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.common.text_files import decode_text, read_up_to
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.records.files import write_atomically
-from kafkaproto.text_files import decode_text, read_up_to
 from kafkaupgrade.facts.gate_terms import Tolerances
 from kafkaupgrade.facts.processes import ProcessIdentity
 from kafkaupgrade.planning.steps import Restart

@@ -8,8 +8,8 @@ from functools import partial
 
 import trio
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.precedence import name_inter_broker_listener
-from kafkaproto.constants import SecurityProtocol
 from kafkaproto.protocol.addresses import AddressMap
 from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, list_described_values, normalize_address

@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
+from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.config.node_listeners import split_list
-from kafkaproto.constants import STATIC_VOTERS
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.node_settings import read_voter_list

@@ -7,7 +7,7 @@ from typing import TypeVar
 
 import trio
 
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 from kafkaupgrade.rollout.errors import StepError, merge_failures
 
 _Item = TypeVar("_Item")

@@ -13,16 +13,16 @@ from enum import Enum, auto
 from itertools import permutations
 from typing import NamedTuple
 
+from kafkaproto.common.constants import ConfigResourceType, ConfigSource
 from kafkaproto.config import node_listeners, precedence
 from kafkaproto.config.builtin import definitions, synonyms
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, METADATA_LOG_DIR
-from kafkaproto.constants import ConfigResourceType, ConfigSource
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_BROKER_CONFIGS
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.schema.config_facts import listener_suffix
-from kafkaproto.secrets import HIDDEN, shown
+from kafkaproto.schema.secrets import HIDDEN, shown
 from kafkaupgrade.checks.overridden_edits import SECURITY_PREFIXES
 from kafkaupgrade.checks.start_replay import StoredConfigs
 from kafkaupgrade.checks.static_validation import is_whole_file

@@ -11,14 +11,14 @@ from collections.abc import Callable, Iterator, Mapping
 from enum import StrEnum
 from typing import NamedTuple
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config import node_listeners, precedence
 from kafkaproto.config.builtin import synonyms
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
 from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, OAUTHBEARER, SERVER_HANDLER, Scope
-from kafkaproto.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
-from kafkaproto.secrets import HIDDEN
+from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, TLS_PROTOCOLS, is_loopback, read_endpoints
 from kafkaupgrade.rollout.verification.config_settings import is_readable
 

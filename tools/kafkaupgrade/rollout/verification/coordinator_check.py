@@ -10,7 +10,7 @@ from functools import partial
 from typing import TypedDict
 
 from kafkaproto.client import ClientError
-from kafkaproto.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from kafkaupgrade.checks.rules.service import describe_coordinator_defects
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member

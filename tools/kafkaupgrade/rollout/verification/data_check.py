@@ -11,7 +11,7 @@ from typing import NotRequired, TypedDict
 import trio
 
 from kafkaproto.client import ClientError
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown

@@ -7,7 +7,7 @@ from typing import NamedTuple, TypedDict
 
 from kafkaproto.client import ClientError, UnsupportedByServerError
 from kafkaproto.client.errors import error_name
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.rollout.cluster.partition_requests import (

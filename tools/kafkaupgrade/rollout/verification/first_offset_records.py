@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping, Sequence
 from typing import TypedDict
 
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState
 from kafkaupgrade.rollout.cluster.replica_logs import ReplicaLogs, find_cutoff

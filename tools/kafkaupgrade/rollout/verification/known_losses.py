@@ -10,7 +10,7 @@ import time
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
-from kafkaproto.uuids import uuid_to_text
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, OLDER_LOSS
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState
 from kafkaupgrade.rollout.cluster.replica_logs import RecordPosition

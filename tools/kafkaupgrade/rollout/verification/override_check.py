@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-from kafkaproto.secrets import HIDDEN, is_open
+from kafkaproto.schema.secrets import HIDDEN, is_open
 from kafkaupgrade.checks.overridden_edits import normalize, read_file_value, select_overrides
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TypedDict
 
 from kafkaproto.client import ClientError
-from kafkaproto.uuids import uuid_from_text, uuid_to_text
+from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.shutdowns import Shutdown, StopRecord

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import TypedDict
 
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.precedence import CLIENT_AUTH
-from kafkaproto.constants import SecurityProtocol
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import Channel, derive_effective_configs, read_connection, read_mapping

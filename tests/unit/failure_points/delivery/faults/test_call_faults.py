@@ -14,7 +14,7 @@ from everyfault.application.model.dependencies import parse_dependencies
 from everyfault.application.run.dependencies.endpoints import open_endpoints
 from everyfault.application.run.dependencies.port import Port
 from everyfault.cases.errors import UnjudgedRunError
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 from mockcontroller.real_kafka.process import reserve_port
 from tests.unit.failure_points.delivery.runs import build_case, build_entries, build_run
 from tests.unit.failure_points.delivery.simulated_run import SimulatedRun

@@ -23,7 +23,7 @@ from everyfault.application.faults.situations.instances import (
     wait_for_assignment,
 )
 from everyfault.application.faults.situations.situation import NotMetError
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 from mockcontroller.node.errors import ClusterStateError
 
 if TYPE_CHECKING:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.event_loops import unwrap_exception_group
+from kafkaproto.common.event_loops import unwrap_exception_group
 
 if TYPE_CHECKING:
     from everyfault.application.faults.situations.copy_writer import CopyWriter

@@ -15,7 +15,7 @@ from struct import Struct
 from types import FunctionType
 from typing import Any, cast
 
-from kafkaproto.compiler import runtime
+from kafkaproto.backends.compiler import runtime
 from kafkaproto.errors import Refused
 from kafkaproto.layout import nodes
 from kafkaproto.layout.text import JAVA_MALFORMED

@@ -26,9 +26,9 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from kafkaproto.compiler import encoder_arrays, encoder_tags, runtime
-from kafkaproto.compiler.decoder import Classes
-from kafkaproto.compiler.source import CODES, Source, encode_format_as_name, literal, plus, size_of
+from kafkaproto.backends.compiler import encoder_arrays, encoder_tags, runtime
+from kafkaproto.backends.compiler.decoder import Classes
+from kafkaproto.backends.compiler.source import CODES, Source, encode_format_as_name, literal, plus, size_of
 from kafkaproto.layout import nodes
 
 FRAME_LENGTH = "frame_length"

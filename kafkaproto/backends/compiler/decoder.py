@@ -25,8 +25,8 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import NamedTuple
 
-from kafkaproto.compiler import decoder_arrays, decoder_tags, runtime
-from kafkaproto.compiler.source import (
+from kafkaproto.backends.compiler import decoder_arrays, decoder_tags, runtime
+from kafkaproto.backends.compiler.source import (
     CODES,
     Source,
     encode_format_as_name,

@@ -18,7 +18,7 @@ def _is_available() -> bool:
     if is_unwanted():
         return False
     try:
-        from kafkaproto.native import _native  # noqa: F401 - the rest of the package imports it
+        from kafkaproto.backends.native import _native  # noqa: F401 - the rest of the package imports it
     except ImportError:
         return False
     return True

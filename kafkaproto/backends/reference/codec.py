@@ -9,12 +9,12 @@ from __future__ import annotations
 import io
 from collections.abc import Mapping
 
+from kafkaproto.backends.reference.objects import Writer, to_object
+from kafkaproto.backends.reference.primitives import Fault, Input, attribute_path
+from kafkaproto.backends.reference.tree import construct_of
 from kafkaproto.errors import DecodeError, EncodeError
 from kafkaproto.layout.nodes import Layout
 from kafkaproto.messages.base import Message, Struct
-from kafkaproto.reference.objects import Writer, to_object
-from kafkaproto.reference.primitives import Fault, Input, attribute_path
-from kafkaproto.reference.tree import construct_of
 
 
 class ReferenceCodec:

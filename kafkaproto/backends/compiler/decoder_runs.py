@@ -21,12 +21,12 @@ from itertools import repeat
 from types import MappingProxyType
 from typing import TYPE_CHECKING
 
-from kafkaproto.compiler import runtime
-from kafkaproto.compiler.source import CODES, Source, format_targets, singular, size_of
+from kafkaproto.backends.compiler import runtime
+from kafkaproto.backends.compiler.source import CODES, Source, format_targets, singular, size_of
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
-    from kafkaproto.compiler.decoder import Reader, Store
+    from kafkaproto.backends.compiler.decoder import Reader, Store
 
 _MIN_RUN_LENGTH = 3
 """Fewer items with the same shape are read one by one, which is faster then."""

@@ -1,4 +1,4 @@
-"""``python -m kafkaproto.compiler NAME VERSION`` shows the source that is compiled for one version of a message.
+"""``python -m kafkaproto.backends.compiler NAME VERSION`` shows the compiled source for one version of a message.
 
 ``--overlay`` selects a bundled overlay. Exit code: 1 for an unknown message or version, 2 for invalid arguments.
 """
@@ -8,7 +8,7 @@ from __future__ import annotations
 import argparse
 import sys
 
-from kafkaproto.compiler.functions import source_of
+from kafkaproto.backends.compiler.functions import source_of
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages.classes import bundled_class
@@ -17,7 +17,7 @@ from kafkaproto.messages.classes import bundled_class
 def main(arguments: list[str] | None = None) -> int:
     """Run the command, and return its exit code."""
     parser = argparse.ArgumentParser(
-        prog="python -m kafkaproto.compiler", description="Show the source that is compiled for a message."
+        prog="python -m kafkaproto.backends.compiler", description="Show the source that is compiled for a message."
     )
     parser.add_argument("name", help="a message, as UnregisterControllerRequest")
     parser.add_argument("version", type=int)

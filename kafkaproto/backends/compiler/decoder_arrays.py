@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from kafkaproto.compiler import decoder_runs, runtime
-from kafkaproto.compiler.source import CODES, encode_format_as_name, plus, singular
+from kafkaproto.backends.compiler import decoder_runs, runtime
+from kafkaproto.backends.compiler.source import CODES, encode_format_as_name, plus, singular
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
-    from kafkaproto.compiler.decoder import Reader, Store
+    from kafkaproto.backends.compiler.decoder import Reader, Store
 
 
 def array(reader: Reader, node: nodes.Array, store: Store, name: str) -> str:

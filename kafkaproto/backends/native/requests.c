@@ -56,4 +56,4 @@ static PyType_Slot Requests_slots[] = {
     {Py_tp_new, Requests_new}, {Py_tp_dealloc, free_object}, {Py_tp_traverse, Requests_traverse},
     {Py_tp_clear, Requests_clear}, {Py_tp_methods, Requests_methods}, {Py_tp_doc, "Reads requests of any kind."}, {0}};
 PyType_Spec requests_spec = {
-    "kafkaproto.native._native.Requests", sizeof(Requests), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Requests_slots};
+    "kafkaproto.backends.native._native.Requests", sizeof(Requests), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Requests_slots};

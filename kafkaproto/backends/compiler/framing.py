@@ -33,9 +33,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
-from kafkaproto.compiler.decoder import Classes, Reader
-from kafkaproto.compiler.encoder import FRAME_LENGTH, Writer
-from kafkaproto.compiler.source import Source
+from kafkaproto.backends.compiler.decoder import Classes, Reader
+from kafkaproto.backends.compiler.encoder import FRAME_LENGTH, Writer
+from kafkaproto.backends.compiler.source import Source
 from kafkaproto.layout import nodes
 
 

@@ -14,12 +14,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from kafkaproto.compiler import runtime
-from kafkaproto.compiler.source import CODES, plus, singular
+from kafkaproto.backends.compiler import runtime
+from kafkaproto.backends.compiler.source import CODES, plus, singular
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
-    from kafkaproto.compiler.encoder import Writer
+    from kafkaproto.backends.compiler.encoder import Writer
 
 _MAX_ARRAYS_PER_SEGMENT = 4
 """The limit for numeric arrays in a segment, since each combination of their lengths gets a function."""

@@ -167,7 +167,7 @@ static PyType_Slot Program_slots[] = {
     {Py_tp_clear, Program_clear}, {Py_tp_methods, Program_methods},
     {Py_tp_doc, "Reads and writes one version of a message."}, {0}};
 static PyType_Spec Program_spec = {
-    "kafkaproto.native._native.Program", sizeof(Program), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Program_slots};
+    "kafkaproto.backends.native._native.Program", sizeof(Program), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Program_slots};
 
 PyObject *imported(const char *module, const char *name) {
     PyObject *found = PyImport_ImportModule(module), *value = found ? PyObject_GetAttrString(found, name) : NULL;

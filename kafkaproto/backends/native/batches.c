@@ -326,5 +326,5 @@ static PyType_Slot Batches_slots[] = {
     {Py_tp_clear, Batches_clear}, {Py_tp_call, Batches_call}, {Py_tp_descr_get, Batches_bind},
     {Py_tp_methods, Batches_methods}, {Py_tp_doc, "Reads and writes whole batches."}, {0}};
 PyType_Spec batches_spec = {
-    "kafkaproto.native._native.Batches", sizeof(Batches), 0,
+    "kafkaproto.backends.native._native.Batches", sizeof(Batches), 0,
     Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC | Py_TPFLAGS_METHOD_DESCRIPTOR, Batches_slots};

@@ -261,4 +261,4 @@ static PyType_Slot Records_slots[] = {
     {Py_tp_clear, Records_clear},
     {Py_tp_methods, Records_methods}, {Py_tp_doc, "Reads the records of batches."}, {0}};
 PyType_Spec records_spec = {
-    "kafkaproto.native._native.Records", sizeof(Records), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Records_slots};
+    "kafkaproto.backends.native._native.Records", sizeof(Records), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_HAVE_GC, Records_slots};

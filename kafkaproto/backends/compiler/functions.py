@@ -12,10 +12,10 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from kafkaproto.compiler.decoder import Classes, write_reader
-from kafkaproto.compiler.encoder import write_writer
-from kafkaproto.compiler.framing import Framed, write_frame_reader, write_frame_writer
-from kafkaproto.compiler.source import Source, TooDeep
+from kafkaproto.backends.compiler.decoder import Classes, write_reader
+from kafkaproto.backends.compiler.encoder import write_writer
+from kafkaproto.backends.compiler.framing import Framed, write_frame_reader, write_frame_writer
+from kafkaproto.backends.compiler.source import Source, TooDeep
 from kafkaproto.layout.nodes import Layout
 
 Function = Callable[..., Any]

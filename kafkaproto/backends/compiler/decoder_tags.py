@@ -11,12 +11,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from kafkaproto.compiler import runtime
-from kafkaproto.compiler.source import MOST_TAGS, TooDeep
+from kafkaproto.backends.compiler import runtime
+from kafkaproto.backends.compiler.source import MOST_TAGS, TooDeep
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
-    from kafkaproto.compiler.decoder import Reader
+    from kafkaproto.backends.compiler.decoder import Reader
 
 
 def tag_section(reader: Reader, struct: str, section: nodes.TagSection, target: str, count: str) -> None:

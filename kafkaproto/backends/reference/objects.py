@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
+from kafkaproto.backends.reference.tag_section import TAGGED
 from kafkaproto.errors import EncodeError, UnsupportedVersionError
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Struct, UnknownTag
-from kafkaproto.reference.tag_section import TAGGED
 
 Classes = Mapping[str, type[Struct]]
 """The class of each struct of one message, and that of the message itself, by their names."""

@@ -18,10 +18,10 @@ from math import isfinite
 from typing import Any, NoReturn
 from uuid import UUID
 
+from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaproto.errors import Refused
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Struct
-from kafkaproto.uuids import uuid_from_text, uuid_to_text
 
 
 def json_converter(layout: nodes.Layout, classes: Mapping[str, type[Struct]], *, to_json: bool) -> Callable[[Any], Any]:

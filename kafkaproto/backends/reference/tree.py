@@ -10,10 +10,10 @@ from typing import Any
 
 import construct as cs
 
+from kafkaproto.backends.reference import primitives
+from kafkaproto.backends.reference.primitives import ConstructBase
+from kafkaproto.backends.reference.tag_section import TAGGED, TagSection
 from kafkaproto.layout import nodes
-from kafkaproto.reference import primitives
-from kafkaproto.reference.primitives import ConstructBase
-from kafkaproto.reference.tag_section import TAGGED, TagSection
 
 _FIELDS: dict[nodes.Scalar, Any] = {
     nodes.Scalar.BOOL: primitives.AnyNonZero(cs.Int8ub),

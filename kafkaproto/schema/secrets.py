@@ -19,7 +19,7 @@ from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 from uuid import UUID
 
-from kafkaproto.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResourceType
+from kafkaproto.common.constants import METADATA_TOPIC, METADATA_TOPIC_ID, ConfigResourceType
 from kafkaproto.schema.config_facts import PARTS, config_facts, listener_suffix
 
 HIDDEN: Final = "[hidden]"

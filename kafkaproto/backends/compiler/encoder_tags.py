@@ -10,12 +10,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from kafkaproto.compiler import runtime
-from kafkaproto.compiler.source import MOST_TAGS, TooDeep
+from kafkaproto.backends.compiler import runtime
+from kafkaproto.backends.compiler.source import MOST_TAGS, TooDeep
 from kafkaproto.layout import nodes
 
 if TYPE_CHECKING:
-    from kafkaproto.compiler.encoder import Place, Writer
+    from kafkaproto.backends.compiler.encoder import Place, Writer
 
 
 def tag_section(writer: Writer, section: nodes.TagSection, place: Place) -> None:

@@ -8,9 +8,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from kafkaproto.backends.native import _native
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Struct
-from kafkaproto.native import _native
 
 Classes = Mapping[str, type[Struct]]
 """The class of each struct, by its name."""

@@ -10,8 +10,8 @@ import io
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
+from kafkaproto.backends.reference.primitives import UVARINT, ConstructBase, Fault, Stream, parse_at, signed32
 from kafkaproto.layout.nodes import MAX_TAG, MAX_TAGS
-from kafkaproto.reference.primitives import UVARINT, ConstructBase, Fault, Stream, parse_at, signed32
 
 TAGGED = "_tagged"
 """The key for the tag section in the container of a struct. No field can have this name."""

@@ -1,0 +1,1 @@
+"""The small helpers that several packages use. None of them knows a message."""
