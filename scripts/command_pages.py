@@ -15,7 +15,7 @@ from collections.abc import Collection, Iterator
 from pathlib import Path
 
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
-from kafkaupgrade.text.wording import capitalize
+from kafkaupgrade.text.phrases import capitalize
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
 from mockcontroller.options.table import OPTIONS, Option, Scope
 from scripts.pages import MARKER, REFERENCE, render_table

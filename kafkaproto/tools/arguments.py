@@ -10,7 +10,8 @@ from contextlib import suppress
 from itertools import takewhile
 from typing import Any, NoReturn
 
-from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, attach_cluster_id
+from kafkaproto.common.command_options import CONNECT_TO, EXPECT_CLUSTER_ID
+from kafkaproto.tools.connection_options import attach_cluster_id
 
 FAILURE = 1
 """The exit code of Kafka's tools for any failure. Some of them also use it after ``--help``."""

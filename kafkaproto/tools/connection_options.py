@@ -6,8 +6,7 @@ import argparse
 import re
 from collections.abc import Sequence
 
-CONNECT_TO = "--connect-to"
-EXPECT_CLUSTER_ID = "--expect-cluster-id"
+from kafkaproto.common.command_options import CONNECT_TO, EXPECT_CLUSTER_ID, format_option
 
 CONNECT_TO_HELP = (
     "dial LOCAL instead of the address ADVERTISED, both as HOST:PORT; TLS still verifies the advertised name; may be "
@@ -87,14 +86,6 @@ def add_connect_to(parser: argparse._ActionsContainer) -> None:
 def add_expect_cluster_id(parser: argparse._ActionsContainer) -> None:
     """Add ``--expect-cluster-id``."""
     parser.add_argument(EXPECT_CLUSTER_ID, metavar="ID", help=EXPECT_CLUSTER_ID_HELP)
-
-
-def format_option(name: str, value: str) -> tuple[str, ...]:
-    """Return the command-line arguments for an option with its value."""
-    # A separate argument that begins with a dash would be parsed as an option.
-    if value.startswith("-"):
-        return (f"{name}={value}",)
-    return (name, value)
 
 
 def format_connection_options(arguments: argparse.Namespace) -> list[str]:

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 import shlex
 
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages import ConfigRecord
-from kafkaupgrade.text import remedies
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.releases import NEWEST
 

@@ -12,11 +12,12 @@ from kafkaproto.client import ConfigChange, NewTopic
 from kafkaproto.client import Resource as ClientResource
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.messages import ConfigRecord
 from kafkaupgrade.planning.config_steps import plan_config_fixes
 from kafkaupgrade.rendering.step_items import format_steps
-from kafkaupgrade.text import document, remedies
+from kafkaupgrade.text import document
 from mockcontroller import running
 from tests.plan_texts import is_command
 

@@ -32,8 +32,8 @@ from everyfault.process.client_under_test import ClientUnderTest, Command, Funct
 from everyfault.process.commands import build_client, has_fixed_address, read_words
 from everyfault.report.monitor import Monitor
 from everyfault.rerun_commands import format_arguments, format_rerun_commands
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import require_trio
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.scenario import with_scenario
 from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, check, default_of
 

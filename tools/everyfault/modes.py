@@ -17,8 +17,8 @@ from everyfault.process.client_under_test import ClientUnderTest, Command
 from everyfault.process.commands import parse_command
 from everyfault.report.monitor import Monitor
 from everyfault.report.redaction import Redactor
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import unwrap_exception_group
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.errors import RealBrokerError
 from mockcontroller.options.table import flag

@@ -9,6 +9,7 @@ from collections.abc import Hashable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import cached_property
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.node_rules import reuse_validations
 from kafkaupgrade.checks import rule_sets
 from kafkaupgrade.checks.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
@@ -20,7 +21,6 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.readiness import Readiness, Triage, sort_findings
 from kafkaupgrade.planning.sequence import plan_steps
 from kafkaupgrade.planning.steps import Step
-from kafkaupgrade.text.wording import format_names
 
 
 @dataclass(frozen=True)

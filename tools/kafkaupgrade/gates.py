@@ -11,6 +11,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import replace
 from functools import partial
 
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks import rule_sets
 from kafkaupgrade.checks.availability import Availability
@@ -29,8 +30,7 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning import transitions
 from kafkaupgrade.planning.announcements import Announcements
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_stop
+from kafkaupgrade.text.phrases import format_stop
 
 _NO_TOLERANCES = Tolerances()
 

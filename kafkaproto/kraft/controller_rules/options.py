@@ -1,9 +1,11 @@
-"""The options that turn on config validation, and the error for any invalid option."""
+"""The options that turn on config validation."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any, Protocol
+
+from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
     from kafkaproto.config.constraints import Constraints
@@ -18,10 +20,6 @@ CONSTRAINTS_HELP = (
     "TOML or Python file of config constraints by metadata.version, or builtin for the limits of each release"
 )
 CONSTRAINTS_DEFAULT = "only Kafka's own rules"
-
-
-class OptionError(ValueError):
-    """An option is invalid, or contradicts another. The message is one line that names the option."""
 
 
 class ValidationSettings(Protocol):

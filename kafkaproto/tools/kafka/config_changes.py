@@ -7,8 +7,8 @@ import re
 from pathlib import Path
 
 from kafkaproto.client.configs import ConfigChange
+from kafkaproto.common.config_syntax import CONFIG_NAME
 from kafkaproto.common.constants import ConfigOperation
-from kafkaproto.tools.kafka.config_syntax import CONFIG_NAME
 from kafkaproto.tools.kafka.property_files import read_properties
 from kafkaproto.tools.runner import ToolError
 

@@ -11,8 +11,8 @@ import signal
 from collections.abc import AsyncIterator, Callable
 from typing import TYPE_CHECKING, Any, NoReturn, Protocol
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.errors import describe_missing_extra
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.logs import stdio
 from mockcontroller.options.table import OPTIONS, Scope
 

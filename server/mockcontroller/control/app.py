@@ -20,9 +20,9 @@ from starlette.routing import Mount, Route
 from starlette.staticfiles import StaticFiles
 
 from kafkaproto.client import ClientError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.text_files import TextFileError, decode_text, parse_json
 from kafkaproto.config.values import ConfigError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse

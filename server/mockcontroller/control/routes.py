@@ -16,7 +16,7 @@ from typing import Any, NamedTuple, TypedDict, TypeVar, cast
 
 import trio
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller.control.clusters import Clusters
 from mockcontroller.embedded.cluster import AsyncMockCluster

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Self, TypeVar, Unpack, overlo
 
 import trio
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import find_running_loop
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.sets import SchemaSet
 
 if TYPE_CHECKING:

@@ -7,9 +7,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, TypedDict
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.errors import KafkaProtoError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.protocol.addresses import Address

@@ -32,8 +32,8 @@ from typing import TYPE_CHECKING, Any, Unpack
 
 import trio
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import require_trio, unwrap_exception_group
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.embedded.portal import run_in_thread
 from mockcontroller.node.plan import STORED, Plan

@@ -5,9 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
+from kafkaproto.kraft.diagnosis.blockers import rules_if_checked
+from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaupgrade.assessment import plan_upgrade
-from kafkaupgrade.checks.blockers import rules_if_checked
 from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig
 from kafkaupgrade.facts.goal import Goal, GoalError
 from kafkaupgrade.facts.image_facts import build_facts
@@ -16,7 +17,6 @@ from kafkaupgrade.inspection.file_facts import add_listed_controllers
 from kafkaupgrade.rendering.headlines import describe_prediction
 from kafkaupgrade.rendering.json_report import list_obstacles_json, validate_target
 from kafkaupgrade.rendering.report import build_sections, iter_text_lines
-from kafkaupgrade.text.remedies import Connection
 from mockcontroller.decisions.configs.static_configs import list_static_configs
 from mockcontroller.handlers.update_features import build_feature_context
 

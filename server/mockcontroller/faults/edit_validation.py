@@ -5,8 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.errors import KafkaProtoError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.schema.model import ArrayType, FieldSpec
 from mockcontroller.faults.response_edits import WHERE, edit_response, is_error_field

@@ -11,8 +11,8 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import ANONYMOUS
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.exchange.requests import PRE_AUTHENTICATION_APIS

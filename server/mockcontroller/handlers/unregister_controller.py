@@ -30,12 +30,12 @@ from typing import TYPE_CHECKING, cast
 
 from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.decommission import build_removal_record
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import UnregisterControllerResponse
 from kafkaproto.messages.decommission import DecommissionControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaupgrade.text import remedies
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes

@@ -23,6 +23,8 @@ from collections.abc import Sequence
 from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update, range_map
 from kafkaproto.kraft.controller_rules.release_changes import ATOMIC_FEATURE_UPDATES, KRAFT_VERSION_UPGRADE
+from kafkaproto.kraft.diagnosis.blocker_report import Report
+from kafkaproto.kraft.diagnosis.blockers import UpgradeContext, find_blockers
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.layout.nodes import MAX_TEXT
 from kafkaproto.messages import UpdateFeaturesRequest, UpdateFeaturesResponse
@@ -31,8 +33,6 @@ from kafkaproto.messages.update_features_response import UpdatableFeatureResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import infer_release, is_since
-from kafkaupgrade.checks.blocker_report import Report
-from kafkaupgrade.checks.blockers import UpgradeContext, find_blockers
 from mockcontroller.decisions.features.records import update_batches
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 import sys
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.table import default_of
 
 if sys.platform != "win32":

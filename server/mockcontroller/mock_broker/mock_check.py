@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from kafkaproto.client import Address, Connection
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.messages import ApiVersionsRequest, ApiVersionsResponse
 from mockcontroller.exchange.identification import MOCK_TAG
 

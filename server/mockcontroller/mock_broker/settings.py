@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.client import ClientConfig
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.node_listeners import (
     ADVERTISED,
@@ -24,7 +25,6 @@ from kafkaproto.config.node_listeners import (
 )
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.server_properties import ServerProperties
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.api_keys import ApiKey

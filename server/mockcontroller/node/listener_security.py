@@ -11,8 +11,8 @@ from os import PathLike
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.config.node_listeners import split_list
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.security.jaas import SETTING as JAAS
 from kafkaproto.security.jaas import build_sasl_properties, jaas_from_environment
 from mockcontroller.node.node import Security

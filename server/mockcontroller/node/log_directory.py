@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from random import Random
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.uuids import random_uuid
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.state.broker_state import VOLUME_BYTES, LogDirectory
 
 

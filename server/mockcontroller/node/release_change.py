@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.controller_rules.startup import describe_unsupported_feature
 from kafkaupgrade.rollout.processes.command_template import KEEP
 from mockcontroller.node.errors import ClusterStateError

@@ -9,7 +9,7 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.log_reading.progress import progress_text
 from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.tools.status_line import StatusLine

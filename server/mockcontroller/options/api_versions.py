@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from pathlib import Path
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.releases import ReleaseFacts, is_since, release_facts
 from kafkaproto.schema.definitions import overlay_entries
 from kafkaproto.schema.model import MessageKind

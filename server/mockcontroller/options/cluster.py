@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.uuids import random_uuid, uuid_to_text
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from mockcontroller.options.node import NODES_MAX, NodeConfig, StaleRegistration
 from mockcontroller.options.table import OPTIONS, Option, default_of

@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, PARTITIONS_MAX
-from kafkaproto.kraft.controller_rules.options import OptionError, parse_validation_options
+from kafkaproto.kraft.controller_rules.options import parse_validation_options
 from kafkaproto.protocol.releases import RELEASES, release_of
 
 if TYPE_CHECKING:

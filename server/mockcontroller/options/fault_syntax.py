@@ -13,8 +13,8 @@ import re
 from collections.abc import Collection, Mapping
 from typing import Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.text_files import parse_json
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.api_names import is_metadata_write
 from mockcontroller.options.faults import ACTIONS, LAGS, MODIFIERS, PARAMETERS
 from mockcontroller.options.table import suggest_name

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.options.listener_config import LISTENER_KINDS, ListenerAddresses, ListenerConfig, ListenerKind
 from mockcontroller.options.table import default_of, flag

@@ -11,8 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour, behaviour_of
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address, parse_voter
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from os import PathLike
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config.node_listeners import (
     ADVERTISED,
@@ -24,7 +25,6 @@ from kafkaproto.config.node_listeners import (
 )
 from kafkaproto.config.providers import PROVIDERS, ResolvedProperties
 from kafkaproto.config.values import ConfigError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.schema.config_facts import config_facts, listener_suffix
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.listener_config import (

@@ -7,8 +7,8 @@ from functools import lru_cache
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.errors import SchemaError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.schema.model import ArrayType, FieldType, MessageKind, MessageSchema, Primitive, StructSpec, StructType
 from mockcontroller.options.listener_config import LISTENER_KINDS
 

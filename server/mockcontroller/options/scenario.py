@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from pathlib import Path
 from typing import Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.text_files import parse_toml, read_text_file
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.table import OPTIONS, PATH, Scope, check, flag, suggest_name
 
 FOLDER = Path(__file__).with_name("scenarios")

@@ -9,9 +9,9 @@ import logging
 from collections.abc import Mapping
 from typing import Any
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.node_settings import read
 

@@ -18,12 +18,12 @@ from itertools import chain
 from os import PathLike, fsencode
 from typing import Any, Literal, NamedTuple
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.controller_rules.options import (
     CONSTRAINTS_DEFAULT,
     CONSTRAINTS_HELP,
     VALIDATION_DEFAULT,
     VALIDATION_HELP,
-    OptionError,
 )
 from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.tools.connection_options import CONNECT_TO_HELP, EXPECT_CLUSTER_ID_HELP

@@ -16,7 +16,7 @@ from pathlib import Path
 import trustme
 from javaproperties import join_key_value
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 _AUTHORITY_FILE_NAME = "authority.pem"
 _WORLD_READABLE_MODE = 0o644

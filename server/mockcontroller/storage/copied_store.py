@@ -10,10 +10,10 @@ import logging
 import uuid
 from pathlib import Path
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.common.uuids import random_uuid
 from kafkaproto.errors import SchemaError
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.log_reading.replay import LoadResult

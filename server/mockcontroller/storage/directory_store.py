@@ -8,9 +8,9 @@ from __future__ import annotations
 import logging
 from pathlib import Path
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.common.uuids import uuid_to_text
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.log_reading.loader import formatted_level

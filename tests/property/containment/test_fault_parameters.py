@@ -8,7 +8,7 @@ import pytest
 import trio.testing
 
 from kafkaproto import messages
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import arunning, arunning_cluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.options.faults import ACTIONS, MODIFIERS, PARAMETERS

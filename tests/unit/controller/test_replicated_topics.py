@@ -4,7 +4,7 @@ from collections import Counter
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import running, running_cluster
 from tests.unit.broker_role.requests import send
 

@@ -9,7 +9,7 @@ from pathlib import Path
 import jsonschema  # type: ignore[import-untyped]
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import arunning_cluster, running_cluster
 from mockcontroller.options.scenario import SCHEMA, list_scenarios, read_scenario
 

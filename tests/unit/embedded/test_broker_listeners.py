@@ -7,8 +7,8 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import ConfigOperation, ConfigResourceType
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import (
     ApiVersionsRequest,
     ApiVersionsResponse,

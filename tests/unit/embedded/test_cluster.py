@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 import trio
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import arunning_cluster
 from mockcontroller.testing.plugin import MakeMockCluster

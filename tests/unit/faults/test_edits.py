@@ -4,8 +4,8 @@ from contextlib import aclosing
 
 import pytest
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import BROKER_ENDPOINTS
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from mockcontroller.embedded.handle import FaultFailedError

@@ -13,7 +13,7 @@ import trio
 import trio.testing
 
 from kafkaproto.client.errors import ClientError, ConnectionLostError
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import arunning, arunning_cluster, running, running_cluster

@@ -2,8 +2,8 @@
 
 import pytest
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from tests.unit.faults.json_requests import count_partitions, run_two_brokers, send_request

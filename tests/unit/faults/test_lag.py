@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import running
 from tests.unit.faults.json_requests import count_partitions, run_two_brokers, send_request
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.messages import MetadataRequest
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.received import ReceivedRequest

@@ -5,7 +5,7 @@ The mock controller has the default id 3000, and the first real broker has the i
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import running
 from mockcontroller.embedded.handle import FaultNotTriggeredError
 from mockcontroller.node.plan import Plan

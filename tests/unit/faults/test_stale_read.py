@@ -6,7 +6,7 @@ import pytest
 import trio
 
 from kafkaproto.client import AdminClient
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import arunning
 from mockcontroller.faults.fault import Fault
 from tests.unit.faults.json_requests import count_partitions, run_two_brokers, send_request

@@ -3,7 +3,7 @@
 import pytest
 
 from kafkaproto import messages
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import running
 from tests.unit.faults.json_requests import run_two_brokers, send_request

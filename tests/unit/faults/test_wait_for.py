@@ -11,7 +11,7 @@ import pytest
 import trio
 import trio.testing
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import arunning_cluster, running
 from tests.unit.faults.unregistration import STALE, unregister

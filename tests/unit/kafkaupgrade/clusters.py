@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.kraft.metadata.registrations import Endpoint
@@ -19,7 +20,6 @@ from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.facts.members import find_release_ranges
 from kafkaupgrade.facts.partitions import Layout, Partitions
 from kafkaupgrade.facts.roles import Broker, Controller
-from kafkaupgrade.text.remedies import Connection
 
 CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 VOTERS = "controller.quorum.voters"

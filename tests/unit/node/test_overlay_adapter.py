@@ -14,8 +14,8 @@ from pathlib import Path
 import pytest
 
 from kafkaproto import SchemaSet
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode

@@ -4,7 +4,7 @@ from unittest.mock import patch
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import running
 from mockcontroller.node.plan import Plan
 

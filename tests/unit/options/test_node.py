@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import pytest
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import RELEASES
 from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.cluster import node_configs
 
 

@@ -3,7 +3,7 @@
 import pytest
 
 from everyfault.entry_points import mock_options
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.tools.kafka import kafka_cluster
 from mockcontroller.node.plan import Plan
 

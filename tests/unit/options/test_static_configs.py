@@ -2,8 +2,8 @@
 
 import pytest
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import ConfigResourceType, ConfigSource, UpgradeType
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
 from mockcontroller.node.plan import Plan

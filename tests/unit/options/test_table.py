@@ -6,7 +6,7 @@ import re
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import ClusterOptions, MockOptions, running, running_cluster
 from mockcontroller.command.main import main
 from mockcontroller.options.table import OPTIONS, Scope, check, flag

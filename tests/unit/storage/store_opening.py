@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
 from mockcontroller.storage.options import StorageOptions

@@ -2,7 +2,7 @@
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.scenario import read_scenario
 from mockcontroller.options.table import OPTIONS, PATH, Scope

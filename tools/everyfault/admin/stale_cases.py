@@ -13,7 +13,7 @@ from everyfault.cases.fault_specs import FaultSpec
 from everyfault.cases.outcomes import MEANINGS
 from everyfault.cases.points import BaselineRequest, Case, Injection
 from everyfault.report.results import Result
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.api_names import is_forwarded
 from mockcontroller.options.faults import STALE_READ
 

@@ -36,8 +36,8 @@ from everyfault.process.client_under_test import AsyncLibraryError, Command
 from everyfault.report.case_runs import CaseRuns
 from everyfault.report.monitor import Monitor
 from everyfault.report.results import Report, Result
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import unwrap_exception_group
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of

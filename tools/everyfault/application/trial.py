@@ -42,7 +42,7 @@ from everyfault.process.commands import check_broker_address, has_fixed_address
 from everyfault.report.case_runs import CaseRuns, combine_runs
 from everyfault.report.monitor import Monitor
 from everyfault.report.results import Report, Result
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError

@@ -9,7 +9,7 @@ from typing import Any, Self
 
 from everyfault.cases.broker_apis import TRANSIENT_ERRORS
 from everyfault.cases.points import ALL_FAULTS, BaselineRequest, Case, Injection, Point
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.api_names import api_keys, is_metadata_write
 from mockcontroller.options.fault_syntax import parse_fault, split_parameters
 from mockcontroller.options.faults import ACTIONS, STALE_READ

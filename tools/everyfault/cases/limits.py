@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 DEFAULT_TIMEOUT_S = 90.0
 """The default of ``--timeout``, which is longer than the 60 s after which Kafka's tools time out by themselves."""

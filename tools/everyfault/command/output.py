@@ -18,7 +18,7 @@ from everyfault.process.client_output import strip_control_codes
 from everyfault.report.junit import write_junit
 from everyfault.report.page import write_page
 from everyfault.report.results import WIDE, Report
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import print_error
 

@@ -16,8 +16,8 @@ from everyfault.application.model.settings import DeliverySettings
 from everyfault.cases.outcomes import Outcome
 from everyfault.report.monitor import Monitor, Progress
 from everyfault.report.results import Result, describe_outcome
+from kafkaproto.common.wording import format_count
 from kafkaproto.tools.runner import visible
-from kafkaupgrade.text.wording import format_count
 
 if TYPE_CHECKING:
     from everyfault.modes import AnySettings

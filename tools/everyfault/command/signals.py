@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 import trio
 
 from kafkaproto.common.event_loops import unwrap_exception_group
-from kafkaupgrade.text.wording import format_count
+from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:
     from everyfault.report.monitor import Monitor

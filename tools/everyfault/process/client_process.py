@@ -18,7 +18,7 @@ import trio
 from everyfault.process.client_output import strip_control_codes
 from everyfault.process.client_result import ClientResult
 from everyfault.process.secrets import hide_secrets
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
 
 OUTPUT_BYTES = 20_000

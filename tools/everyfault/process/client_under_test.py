@@ -16,9 +16,9 @@ import trio
 from everyfault.process.client_process import ClientProcess, decode_tail
 from everyfault.process.client_result import ClientResult
 from everyfault.process.placeholders import select_run_placeholders
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import is_asyncio_running
 from kafkaproto.common.uuids import uuid_to_text
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.options.table import suggest_name
 

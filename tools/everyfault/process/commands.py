@@ -11,7 +11,7 @@ from os import PathLike, fspath
 from typing import Any
 
 from everyfault.process.client_under_test import Command
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 
 def has_fixed_address(options: Mapping[str, Any]) -> bool:

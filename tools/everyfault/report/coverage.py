@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
-from kafkaupgrade.text.wording import format_count, format_names
+from kafkaproto.common.wording import format_count, format_names
 
 
 class Coverage(NamedTuple):

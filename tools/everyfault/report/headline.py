@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.cases.outcomes import WORST_FIRST, Outcome
 from everyfault.cases.points import NO_FAULT
-from kafkaupgrade.text.wording import format_count
+from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:
     from everyfault.cases.risks import Risk

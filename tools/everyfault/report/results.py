@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import NO_FAULT, Case, Point, format_case
 from everyfault.report.reruns import list_case_arguments
-from kafkaupgrade.text.wording import format_count, format_list
+from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
     from rich.console import Console

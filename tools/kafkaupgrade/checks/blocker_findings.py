@@ -7,17 +7,18 @@ from __future__ import annotations
 
 from collections.abc import Hashable, Iterable, Sequence
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.features import LACKS_IT, Cause, Rejection
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Action, Advice
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker, Report
 from kafkaproto.protocol.releases import METADATA_VERSION, format_level
-from kafkaupgrade.checks.blocker_report import Blocker, Report
 from kafkaupgrade.checks.findings import Finding, Severity
 from kafkaupgrade.checks.retired_roles import may_have_retired_broker
 from kafkaupgrade.checks.rules.quorum import are_indispensable, may_be_declared_gone
 from kafkaupgrade.facts.node_settings import read_roles
 from kafkaupgrade.facts.situation import Situation
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Action, Advice
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 
 def report_blockers(situation: Situation, report: Report) -> list[Finding]:

@@ -11,7 +11,9 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from kafkaproto.common.constants import STATIC_VOTERS
+from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE
 from kafkaupgrade.checks.bootstrap_lists import format_correction, list_stranded_nodes
 from kafkaupgrade.checks.findings import Finding, OutageKind, Severity
 from kafkaupgrade.checks.rules.partitions import partitions_are_available, topics_are_visible
@@ -23,8 +25,7 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import has_controller_role
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import AFTER_STOP_GATE
-from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
+from kafkaupgrade.text.phrases import capitalize, format_all_nodes
 
 _STOP_RULES = (majority_is_caught_up, successors_are_listed, partitions_are_available, topics_are_visible)
 _STILL_COUNTS = "A stopped static voter still counts, so the quorum then has no leader during the next voter's restart."

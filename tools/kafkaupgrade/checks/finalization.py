@@ -9,6 +9,8 @@ from kafkaproto.common.constants import UpgradeType
 from kafkaproto.kraft.controller_rules.behaviour import VANILLA, Behaviour
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker, Report
+from kafkaproto.kraft.diagnosis.blockers import UpgradeContext, find_blockers
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration, Brokers
 from kafkaproto.kraft.metadata.configs import Configs
 from kafkaproto.kraft.metadata.features import FinalizedFeatures
@@ -23,8 +25,6 @@ from kafkaproto.protocol.releases import (
     is_since,
     release_facts,
 )
-from kafkaupgrade.checks.blocker_report import Blocker, Report
-from kafkaupgrade.checks.blockers import UpgradeContext, find_blockers
 from kafkaupgrade.checks.rules.conversion import converts_quorum
 from kafkaupgrade.checks.rules.min_isr import compare_min_isr
 from kafkaupgrade.facts.cluster import ClusterFacts

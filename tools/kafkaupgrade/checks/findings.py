@@ -14,12 +14,13 @@ from enum import StrEnum
 from functools import partial
 from typing import NamedTuple
 
-from kafkaupgrade.checks.blocker_report import Blocker
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, collect_until_unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 STATIC_CONFIGS = "the static configs"
 """The subject of a finding about a node whose static configs are unknown as a whole."""

@@ -10,6 +10,7 @@ from contextlib import suppress
 from typing import NamedTuple
 
 from kafkaproto.common.constants import LISTENER_PREFIX, MIN_INSYNC_REPLICAS
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.builtin import cluster_wide_at_listeners, definitions, only_at_listeners
 from kafkaproto.config.precedence import list_sources, resolve, split_override
 from kafkaproto.config.values import ConfigError
@@ -22,7 +23,6 @@ from kafkaupgrade.facts.cluster import Properties
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_names
 
 ELECTION_CONFIGS = (MIN_INSYNC_REPLICAS, "unclean.leader.election.enable")
 """The controller elects leaders by these, so one value must serve all nodes."""

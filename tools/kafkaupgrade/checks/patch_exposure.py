@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.values import whole_number
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaupgrade.checks.patch_conditions import (
@@ -19,7 +20,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_names
 
 _BROKER_RETENTION_BYTES = "log.retention.bytes"
 _NO_LIMIT = "-1"

@@ -45,7 +45,7 @@ from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 STOP_INVARIANTS = (
     quorum.quorum_has_leader,

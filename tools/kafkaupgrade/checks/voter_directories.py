@@ -5,13 +5,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from kafkaproto.common.uuids import uuid_to_text
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.messages.base import ZERO_UUID
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 _SUBJECT = "the directory id"
 _NOT_READ = Unknown("pass meta.properties with --server-properties", inherent=True)

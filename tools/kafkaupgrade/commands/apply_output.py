@@ -10,6 +10,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import UTC, datetime
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.tools.output_errors import redirect_to_devnull
 from kafkaproto.tools.runner import visible
 from kafkaproto.tools.status_line import StatusLine
@@ -21,7 +22,7 @@ from kafkaupgrade.rendering.report import render_text
 from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.processes.command_output import write_to_stderr
 from kafkaupgrade.text import document
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 _STDIN = 0
 _MAX_ANSWER_BYTES = 1024

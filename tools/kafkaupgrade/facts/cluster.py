@@ -21,6 +21,7 @@ from dataclasses import dataclass, field, replace
 from types import MappingProxyType
 from typing import NamedTuple
 
+from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaproto.kraft.metadata.acls import Acl
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaupgrade.facts.config_files import ConfigFile
@@ -31,7 +32,6 @@ from kafkaupgrade.facts.scram_users import ScramUsers
 from kafkaupgrade.facts.timestamps import FutureTimestamps
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.facts.verdicts import BinaryVerdicts
-from kafkaupgrade.text.remedies import Connection
 
 Properties = Mapping[str, str | Unknown]
 """The configs that a node's server.properties sets."""

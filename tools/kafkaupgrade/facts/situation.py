@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from functools import cached_property
 
+from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, RELEASES, is_since, release_number
@@ -18,7 +19,6 @@ from kafkaupgrade.facts.node_settings import has_controller_role, read_voter_lis
 from kafkaupgrade.facts.partitions import Partitions
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text.remedies import Connection
 
 STRIMZI_LISTENER = "CONTROLPLANE-9090"
 """The name of the listener that Strimzi gives to every controller."""

@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Self
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.config.builtin import definitions
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.node_rules import find_contradictions
@@ -34,7 +35,6 @@ from kafkaupgrade.inspection.input_validator import InputValidator, Rejection
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.kafka_home import OPTION, start_validator
 from kafkaupgrade.inspection.log_facts import describe_position
-from kafkaupgrade.text.wording import format_count, format_names
 
 _RECORDS_PER_PROGRESS_REPORT = 1_000
 

@@ -21,6 +21,7 @@ from kafkaproto.client.errors import AdminError, ClientError, error_name
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import Probe, select_source
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType, ConfigSource
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.limits import list_limit_changes
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_TOPIC_CONFIGS
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
@@ -56,7 +57,6 @@ from kafkaupgrade.inspection.log_directories import (
     select_online_replicas,
 )
 from kafkaupgrade.inspection.probing import explain_failure
-from kafkaupgrade.text.wording import format_names
 
 _TOPICS_PER_REQUEST = 1_000
 """Bounds the size of a DescribeConfigs request and its response in a cluster with many topics."""

@@ -6,17 +6,17 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from kafkaproto.client import ClientConfig
+from kafkaproto.common.command_options import CONNECT_TO, EXPECT_CLUSTER_ID, format_option
+from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
-from kafkaproto.tools.connection_options import CONNECT_TO, EXPECT_CLUSTER_ID, format_option
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.node_files import NodeFile
-from kafkaupgrade.text.remedies import Connection
 
 BROKER_COMMAND_CONFIG = "--broker-command-config"
 CONTROLLER_COMMAND_CONFIG = "--controller-command-config"

@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from kafkaproto.common.command_options import EXPECT_CLUSTER_ID
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.log_reading.loader import formatted_level, load, voters_of
@@ -14,7 +15,6 @@ from kafkaproto.kraft.log_reading.replay import LoadResult, pause_gc
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION
-from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID
 from kafkaupgrade.facts.cluster import ClusterFacts, Gap
 from kafkaupgrade.facts.image_facts import NOT_IN_THE_LOG
 from kafkaupgrade.facts.node_settings import read_voter_list

@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.records.errors import FileError
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, read_meta_properties
@@ -18,7 +19,6 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.node_files import NodeFile
 from kafkaupgrade.inspection.node_files.containers import select_set_by_script
 from kafkaupgrade.inspection.stored_states import add_states_of_files
-from kafkaupgrade.text.wording import format_names
 
 _LISTED_CONFIGS_MAX = 5
 _UNEDITED_FILES_ASSUMPTION = (

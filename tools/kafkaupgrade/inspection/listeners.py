@@ -11,10 +11,10 @@ from kafkaproto.client.connect import Connector
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.node_configs import confirm_node_id
 from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.common.command_options import CONNECT_TO
 from kafkaproto.protocol.addresses import AddressMap
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.endpoints import normalize_address
 from kafkaupgrade.facts.goal import Goal

@@ -14,12 +14,12 @@ from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, NotReadyError
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.common.command_options import CONNECT_TO
 from kafkaproto.common.event_loops import require_trio
 from kafkaproto.kraft.log_reading.replay import pause_gc
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.timestamps import FutureTimestamps
 from kafkaupgrade.facts.unknown import Unknown

@@ -13,11 +13,11 @@ from kafkaproto.client.node_probe import parse_voters
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.remote_log import describe_quorum_if_permitted, find_leader_address
+from kafkaproto.common.command_options import EXPECT_CLUSTER_ID
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import METADATA_VERSION
-from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID
 from kafkaupgrade.facts.cluster import ClusterFacts, Gap
 from kafkaupgrade.facts.node_settings import has_controller_role
 from kafkaupgrade.facts.unknown import Unknown, require

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 
 from kafkaproto.client.fetch_activity import FetchActivity
 from kafkaproto.client.node_probe import Probe
+from kafkaproto.common.wording import format_names
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.facts.cluster import ClusterFacts, Gap, Properties, StaticConfig
@@ -17,7 +18,6 @@ from kafkaupgrade.facts.image_facts import build_controller
 from kafkaupgrade.facts.node_settings import has_controller_role
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_names
 
 LEADER_CHANGE = Gap(
     "the state of the nodes", Unknown("the leader changed during each inspection"), affects_stop_safety=True

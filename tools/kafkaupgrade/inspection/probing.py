@@ -8,12 +8,12 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AuthenticationError, ClientError, ClusterIdError, WrongNodeError
 from kafkaproto.client.node_probe import StaticConfigCache, probe_members
+from kafkaproto.common.wording import format_names
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.command_options import BROKER_COMMAND_CONFIG, CONTROLLER_COMMAND_CONFIG
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.observations import Responses
-from kafkaupgrade.text.wording import format_names
 
 
 class Prober:

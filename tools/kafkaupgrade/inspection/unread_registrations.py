@@ -11,11 +11,11 @@ from dataclasses import replace
 from kafkaproto.client.cluster_description import try_description
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.observations import Responses
-from kafkaupgrade.text.wording import format_names
 
 _NO_BROKER_ADDRESS = Unknown("controllers do not list the brokers; use --bootstrap-server")
 

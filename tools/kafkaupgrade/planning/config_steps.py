@@ -6,13 +6,13 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.wording import format_count
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.config_advice import describe_owner
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.steps import ConfigChange, Step
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.config_advice import describe_owner
 from kafkaupgrade.text.document import Detail
-from kafkaupgrade.text.wording import format_count
 
 _MAX_SEPARATE_TOPICS = 3
 """The number of topics above which one command line fixes the configs of several."""

@@ -5,13 +5,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Severity, report_needed_fact
 from kafkaupgrade.checks.rules.partitions import no_only_copy_is_given_up
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import UnknownFactError
 from kafkaupgrade.planning.steps import Phase, Step
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 
 def plan_early_end(error: UnknownFactError) -> Step:

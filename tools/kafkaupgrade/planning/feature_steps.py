@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from kafkaproto.kraft.controller_rules.features import Update, can_downgrade
 from kafkaproto.kraft.controller_rules.release_changes import FEATURE_EFFECTS, FEATURE_LOSSES
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.protocol.releases import (
     ELIGIBLE_LEADER_REPLICAS_VERSION,
     RELEASES,
@@ -17,7 +18,6 @@ from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade.checks.finalization import find_obstacles, select_downgrades
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.steps import Phase, Step
-from kafkaupgrade.text import remedies
 
 
 def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:

@@ -9,12 +9,12 @@ fetch, and if its peers do not respond either. A node that is never asked is out
 from __future__ import annotations
 
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.checks.availability import find_default_min_isr
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.roles import DIRECTORIES_DENIED
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_names
 
 
 def list_unseen_nodes(situation: Situation) -> list[int]:

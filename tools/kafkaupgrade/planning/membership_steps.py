@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaupgrade.checks.rules.quorum import SMALLEST_REDUNDANT_QUORUM
 from kafkaupgrade.checks.rules.startup import WITH_CLUSTER_ACTION
@@ -14,9 +16,7 @@ from kafkaupgrade.facts.roles import Controller
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.steps import Phase, Reassignment, Removal, RemovalKind, Step, VoterRepair
-from kafkaupgrade.text import remedies
 from kafkaupgrade.text.document import Detail
-from kafkaupgrade.text.wording import format_names
 
 _IS_GONE = "--gone names it."
 

@@ -10,7 +10,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigResourceType
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.builtin import synonyms
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.schema.config_facts import listener_suffix
@@ -28,8 +30,6 @@ from kafkaupgrade.checks.reconfiguration import is_thread_pool
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.wording import format_names
 
 _KEEPS_SYNONYMS = "3.8"
 """An earlier broker may give its logs the default after a deletion, although its file has the time in another unit."""

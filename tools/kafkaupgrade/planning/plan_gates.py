@@ -8,12 +8,12 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from collections.abc import Set as AbstractSet
 
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaupgrade.checks.rules.partitions import find_departed_brokers
 from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S, UNSEEN_DIRECTORIES, UNSEEN_TOPICS, Tolerances
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.gate_access import are_directories_denied, has_hidden_topics, list_unseen_nodes
-from kafkaupgrade.text import remedies
 
 _STABLE_S = 10
 """Catches a node that exits right after it has registered. It is no substitute for running on the new binaries."""

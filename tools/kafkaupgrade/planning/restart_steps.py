@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.release_changes import FULL_BROKER_REGISTRATION, STATIC_VOTER_EDITS
 from kafkaproto.kraft.metadata.features import PRE_MIGRATION
 from kafkaproto.protocol.addresses import Address
@@ -30,7 +31,6 @@ from kafkaupgrade.planning.restart_text import describe_restarts, list_batch_det
 from kafkaupgrade.planning.steps import Batch, Phase, Restart, Step
 from kafkaupgrade.planning.transitions import list_next_voters
 from kafkaupgrade.text.document import Detail
-from kafkaupgrade.text.wording import format_names
 
 NEEDS_SNAPSHOT = (
     f"Each node needs a metadata snapshot ({SNAPSHOT_FILES}) that was written after metadata.version was raised."

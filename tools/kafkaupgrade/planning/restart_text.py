@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Mapping, Sequence
 
 from kafkaproto.common.constants import STATIC_VOTERS
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.checks.patches import choose_patch
 from kafkaupgrade.facts.config_files import ConfigFile
 from kafkaupgrade.facts.situation import Situation
@@ -12,7 +13,7 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.batches import explain_single_restarts
 from kafkaupgrade.planning.steps import Batch, Restart
 from kafkaupgrade.text.document import Detail
-from kafkaupgrade.text.wording import format_all_nodes, format_names
+from kafkaupgrade.text.phrases import format_all_nodes
 
 
 def describe_restarts(situation: Situation, restarts: Sequence[Restart], batches: Sequence[Batch] = ()) -> str:

@@ -15,6 +15,7 @@ from functools import partial
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.features import Update
 from kafkaproto.kraft.controller_rules.release_changes import MINIMUM_LEVEL
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.checks.config_hazards import find_all_hazards
@@ -40,8 +41,7 @@ from kafkaupgrade.planning.gate_access import describe_missing_access
 from kafkaupgrade.planning.registration_removal import RegistrationRemoval
 from kafkaupgrade.planning.simulation import Simulation
 from kafkaupgrade.planning.steps import ConfigChange, Phase, Step
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.wording import capitalize
+from kafkaupgrade.text.phrases import capitalize
 
 _CHOSEN_BY_OPERATOR = "VALUE"
 """The placeholder that the simulation uses for a config value that the operator has yet to choose."""

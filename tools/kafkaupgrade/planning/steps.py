@@ -10,11 +10,11 @@ from typing import NamedTuple
 
 from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.controller_rules.features import Update
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker
+from kafkaproto.kraft.diagnosis.remedies import list_arguments
 from kafkaproto.kraft.metadata.configs import Resource
-from kafkaupgrade.checks.blocker_report import Blocker
 from kafkaupgrade.checks.findings import Finding, Outage, Severity, list_topics_json
 from kafkaupgrade.text.document import Detail
-from kafkaupgrade.text.remedies import list_arguments
 
 
 class Phase(StrEnum):

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
 from kafkaproto.common.constants import STATIC_VOTERS, ConfigResourceType
+from kafkaproto.common.wording import format_names
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.situation import Situation
@@ -21,7 +22,7 @@ from kafkaupgrade.planning.restart_steps import ENDS_MIGRATION, NEEDS_SNAPSHOT
 from kafkaupgrade.planning.restart_text import iter_edits, list_patch_cautions
 from kafkaupgrade.planning.steps import ConfigChange, Phase, Restart, Step
 from kafkaupgrade.text.document import Detail
-from kafkaupgrade.text.wording import format_all_nodes, format_names, format_version_name
+from kafkaupgrade.text.phrases import format_all_nodes, format_version_name
 
 _NODE_CONFIGS = "spec.kafka.config of the Kafka resource"
 _GENERATING_FIELDS = "the listener or other field of the Kafka resource that generates it (not spec.kafka.config)"

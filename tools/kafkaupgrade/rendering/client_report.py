@@ -6,17 +6,12 @@ from collections.abc import Sequence
 from datetime import datetime
 from typing import Any
 
+from kafkaproto.common.wording import format_count, format_list, format_names
 from kafkaupgrade.facts.client_evidence import ClientEvidence, EvidenceFile, Period, RejectedClient
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.text import document
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import (
-    format_count,
-    format_list,
-    format_names,
-    format_period,
-    format_time,
-)
+from kafkaupgrade.text.phrases import format_period, format_time
 
 _MAX_NAMES_IN_CELL = 3
 _UNKNOWN = "unknown"

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.findings import Finding, Severity
 from kafkaupgrade.text.acl_caution import add_acl_caution
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 
 def build_item(finding: Finding) -> Item:

@@ -4,19 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection
 
+from kafkaproto.common.wording import format_count, format_names
+from kafkaproto.kraft.diagnosis.blocker_report import OBSTACLES_MAX
 from kafkaupgrade.assessment import Assessment
-from kafkaupgrade.checks.blocker_report import OBSTACLES_MAX
 from kafkaupgrade.checks.findings import Severity
 from kafkaupgrade.facts.gate_terms import HealthTerms
 from kafkaupgrade.facts.outcome import Outcome
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import (
-    capitalize,
-    format_count,
-    format_metadata_version,
-    format_names,
-    format_version_name,
-)
+from kafkaupgrade.text.phrases import capitalize, format_metadata_version, format_version_name
 
 
 def describe_readiness(assessment: Assessment) -> str:

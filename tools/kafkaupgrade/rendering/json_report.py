@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import Any
 
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker, Report
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.assessment import Assessment
-from kafkaupgrade.checks.blocker_report import Blocker, Report
 from kafkaupgrade.checks.findings import Finding, RuleResult
 from kafkaupgrade.checks.rules.features import leader_accepts_target, validate_now
 from kafkaupgrade.facts.outcome import Outcome

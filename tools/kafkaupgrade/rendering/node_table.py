@@ -17,7 +17,7 @@ from kafkaupgrade.facts.image_facts import is_open
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_metadata_version
+from kafkaupgrade.text.phrases import format_metadata_version
 
 _HEADER = ("ID", "ROLE", "STATE", "RELEASE", "SUPPORTS UP TO")
 _MAX_SEPARATE_ROWS = 12

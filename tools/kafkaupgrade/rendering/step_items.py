@@ -4,13 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.checks.findings import Finding, Severity
 from kafkaupgrade.checks.rule_sets import STOP_INVARIANTS
 from kafkaupgrade.checks.rules import completeness, configs, features, partitions, quorum, startup
 from kafkaupgrade.checks.rules.voter_lists import successors_are_listed
 from kafkaupgrade.planning.steps import Phase, Step
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_all_nodes, format_names
+from kafkaupgrade.text.phrases import format_all_nodes
 
 _LEVEL_RULES = (
     features.leader_accepts_target,

@@ -5,8 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
+from kafkaproto.common.wording import format_count, format_names
+from kafkaproto.kraft.diagnosis.blocker_report import Role
 from kafkaupgrade.assessment import Assessment
-from kafkaupgrade.checks.blocker_report import Role
 from kafkaupgrade.checks.findings import Finding
 from kafkaupgrade.checks.patches import choose_patch
 from kafkaupgrade.checks.rules.features import kafka_accepts_dry_run, leader_accepts_target
@@ -16,7 +17,6 @@ from kafkaupgrade.rendering.finding_items import build_item, build_not_checked_s
 from kafkaupgrade.rendering.node_table import build_node_rows
 from kafkaupgrade.rendering.step_items import format_steps
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_count, format_names
 
 _RUNNING_ROLES = (Role.ACTIVE, Role.VOTER, Role.OBSERVER, Role.BROKER)
 

@@ -11,12 +11,13 @@ from dataclasses import dataclass
 from enum import StrEnum
 
 from kafkaproto.common.constants import STATIC_VOTERS
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.steps import Phase, RemovalKind, Restart, Step
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 SNAPSHOTS_PERMIT = "manual:snapshots"
 

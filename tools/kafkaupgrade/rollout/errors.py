@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Sequence
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 RESUME = "run the same command again"
 REPAIR = f"Repair the cause, and {RESUME}."

@@ -1,1 +1,1 @@
-"""The text that all stages write: phrases, advice, command lines and the layout of a report."""
+"""The text that all stages write: phrases, cautions and the layout of a report."""

@@ -10,8 +10,8 @@ from itertools import count, islice
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.binaries.distribution import parse_version
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.node.real_brokers.ignored_settings import warn_of_ignored_options, warn_of_ignored_properties
 from mockcontroller.node.real_brokers.properties import OPTION, parse_property_option

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 
 import trio
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import COORDINATOR_TOPICS
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.kraft.metadata.java_hash import hash_coordinator_key
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.coordinator import GROUP, TRANSACTION

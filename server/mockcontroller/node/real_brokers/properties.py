@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Mapping
 from typing import NamedTuple
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.node_settings import Settings
 from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES, format_property_value
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.faults.injector import FaultInjector
 from mockcontroller.node.ports import close_listeners, listen_for

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.binaries.distribution import parse_version
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.releases import release_facts, release_of
 from mockcontroller.node.real_brokers.config import BrokerSettings, RealBrokerConfig
 from mockcontroller.node.real_brokers.ignored_settings import warn_of_ignored_properties

@@ -13,9 +13,9 @@ from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.config.node_listeners import build_config_prefix
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.scram import MECHANISMS
 from kafkaproto.security.jaas import SETTING as JAAS

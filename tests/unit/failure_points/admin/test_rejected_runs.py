@@ -10,7 +10,7 @@ import trio
 import trio.testing
 
 from everyfault.cases.errors import BaselineFailedError
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import AsyncMockCluster, aevery_fault
 from tests.unit.failure_points.controller_clients import STALE_CONTROLLERS, unregister
 

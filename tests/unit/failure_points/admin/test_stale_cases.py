@@ -11,7 +11,7 @@ from everyfault.cases.points import BaselineRequest, Point
 from everyfault.report.junit import write_junit
 from everyfault.report.results import Result
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import every_fault
 
 pytest_plugins = ["pytester"]

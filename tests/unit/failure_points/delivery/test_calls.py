@@ -17,7 +17,7 @@ from everyfault.cases.points import format_case
 from everyfault.modes import build_settings
 from everyfault.report.redaction import Redactor
 from everyfault.rerun_commands import format_arguments
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.schema.secrets import HIDDEN
 from mockcontroller.node.plan import Plan
 

@@ -13,7 +13,7 @@ from everyfault.command.main import build_parser
 from everyfault.entry_points import USABLE, add_real_brokers, mock_options
 from everyfault.process.client_under_test import Command
 from everyfault.rerun_commands import format_arguments
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller import every_fault
 
 from .runs import build_case

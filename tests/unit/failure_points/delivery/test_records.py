@@ -8,8 +8,8 @@ from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.subject.input_records import load_input_records
 from everyfault.application.subject.key_hash import hash_key
 from everyfault.process.client_result import ClientResult
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.text_files import MAX_FILE_BYTES
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.messages import EndTxnMarker
 from kafkaproto.messages.fetch_response import AbortedTransaction, PartitionData
 from kafkaproto.protocol.prefixes import ControlRecordType

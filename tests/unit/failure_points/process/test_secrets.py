@@ -11,7 +11,7 @@ from everyfault.application.model.output import quote_text, shorten
 from everyfault.process.client_process import OUTPUT_BYTES, ClientProcess, decode_tail
 from everyfault.report.redaction import Redactor
 from everyfault.report.title import name_program
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from tests.unit.failure_points.report.application_reports import build_loss, build_report
 
 SECRET = "Zx9q7Lm2Vb"

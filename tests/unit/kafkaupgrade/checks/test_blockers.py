@@ -13,11 +13,11 @@ import pytest
 
 from kafkaproto.kraft.controller_rules.behaviour import VANILLA, Behaviour
 from kafkaproto.kraft.controller_rules.features import Cause, FeatureContext, Update
+from kafkaproto.kraft.diagnosis.blocker_report import Report, Role
+from kafkaproto.kraft.diagnosis.blockers import UpgradeContext, find_blockers
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import KRaftVersionRecord, VotersRecord
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaupgrade.checks.blocker_report import Report, Role
-from kafkaupgrade.checks.blockers import UpgradeContext, find_blockers
 from tests.unit.controller.harness import running_controller
 from tests.unit.handlers.feature_requests import update_features
 from tests.unit.kraft.controller_rules.contexts import (

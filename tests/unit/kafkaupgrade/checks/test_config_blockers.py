@@ -11,9 +11,9 @@ from kafkaproto.config.constraints import Constraint, Constraints
 from kafkaproto.config.validators import at_least
 from kafkaproto.kraft.controller_rules.configs.rules import rules_of
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update
+from kafkaproto.kraft.diagnosis.blocker_report import Report, Role
+from kafkaproto.kraft.diagnosis.blockers import UpgradeContext, find_blockers
 from kafkaproto.kraft.metadata.brokers import Brokers
-from kafkaupgrade.checks.blocker_report import Report, Role
-from kafkaupgrade.checks.blockers import UpgradeContext, find_blockers
 from mockcontroller.options.configs import ConfigSettings
 from tests.unit.handlers.config_requests import BROKER, TOPIC
 from tests.unit.kafkaupgrade.config_records import build_config

@@ -8,11 +8,11 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 
 from dataclasses import replace
 
+from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaupgrade import Goal, plan_upgrade
 from kafkaupgrade.checks.rules import min_isr
 from kafkaupgrade.rollout.loop.observation import plan_remainder
 from kafkaupgrade.rollout.state.records import State
-from kafkaupgrade.text.remedies import Connection
 from tests.unit.kafkaupgrade.clusters import build_cluster, edit_file
 from tests.unit.kafkaupgrade.situations import UNREADABLE, build_situation
 

@@ -10,10 +10,10 @@ import pytest
 from kafkaproto.client import ConfigChange, ConfigResourceType
 from kafkaproto.client import Resource as ClientResource
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.config_advice import advise_config_change
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.messages import ConfigRecord
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.config_advice import advise_config_change
 from mockcontroller import running
 from tests.unit.tools.command_lines import run_line
 

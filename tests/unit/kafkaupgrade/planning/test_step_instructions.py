@@ -13,11 +13,11 @@ By default, `build_cluster` gives a healthy Kafka 4.1 cluster: a dynamic quorum 
 import pytest
 
 from kafkaproto.kraft.controller_rules.features import Update
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.planning import feature_steps, restart_steps
 from kafkaupgrade.planning.steps import Restart
-from kafkaupgrade.text import remedies
 from tests.unit.kafkaupgrade.clusters import (
     CLUSTER_ID,
     VOTERS,

@@ -5,9 +5,10 @@ from dataclasses import replace
 import pytest
 
 from kafkaproto.kraft.controller_rules.features import Cause, Rejection, Update
+from kafkaproto.kraft.diagnosis.advice import Advice
+from kafkaproto.kraft.diagnosis.blocker_report import OBSTACLES_MAX, Blocker, Report
 from kafkaproto.protocol.releases import METADATA_VERSION
 from kafkaupgrade.assessment import Assessment
-from kafkaupgrade.checks.blocker_report import OBSTACLES_MAX, Blocker, Report
 from kafkaupgrade.checks.findings import Finding, Outage, OutageKind, RuleResult, Severity, report_unknown, rule
 from kafkaupgrade.checks.rules.nodes import nodes_are_running
 from kafkaupgrade.facts.unknown import Unknown
@@ -16,7 +17,6 @@ from kafkaupgrade.rendering import finding_items, headlines, report, step_items
 from kafkaupgrade.rendering.json_report import render_json
 from kafkaupgrade.text import document
 from kafkaupgrade.text.acl_caution import ACL_CAUTION
-from kafkaupgrade.text.advice import Advice
 from tests.unit.kafkaupgrade.clusters import CLUSTER_ID, build_cluster
 from tests.unit.kafkaupgrade.situations import UNREADABLE, build_situation
 

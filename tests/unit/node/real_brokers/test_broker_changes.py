@@ -4,7 +4,7 @@ from http import HTTPStatus
 
 import pytest
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.releases import release_facts
 from mockcontroller.node.real_brokers.restart import BrokerChanges
 from tests.unit.control.harness import control_port

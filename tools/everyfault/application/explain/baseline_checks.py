@@ -21,7 +21,7 @@ from everyfault.application.verdict.last_values import find_obstacle
 from everyfault.application.verdict.ordering import check_order_is_comparable
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_result import format_failure, format_hints
-from kafkaupgrade.text.wording import format_names
+from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.baseline import Baseline

@@ -15,8 +15,8 @@ from everyfault.application.verdict.acknowledgements import RecordState
 from everyfault.application.verdict.last_values import find_obstacle, have_equal_last_values
 from everyfault.application.verdict.output_choice import is_state_topic
 from everyfault.application.verdict.value_search import ValueSearch
+from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaupgrade.text.wording import format_count, format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger

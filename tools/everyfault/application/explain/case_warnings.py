@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.explain.inputs import MAX_NAMED_CASES
 from everyfault.cases.points import Case, format_case
-from kafkaupgrade.text.wording import format_list
+from kafkaproto.common.wording import format_list
 
 if TYPE_CHECKING:
     from everyfault.application.explain.remarks import Remark

@@ -10,7 +10,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.verdict.differences import MissingRecord, count_missing
-from kafkaupgrade.text.wording import format_names
+from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Input, Ledger

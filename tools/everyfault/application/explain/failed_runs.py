@@ -16,7 +16,7 @@ from everyfault.application.model.settings import NUMBERED_COUNT, DeliverySettin
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_output import last_lines
 from everyfault.process.client_result import describe_exit, format_failure, format_hints
-from kafkaupgrade.text.wording import format_names
+from kafkaproto.common.wording import format_names
 
 _CONNECTION_PROBLEM = re.compile(r"connect|broker|resolv|timed? ?out|\b(?:ssl|tls|dial)", re.IGNORECASE)
 

@@ -7,7 +7,7 @@ from http import HTTPStatus
 from typing import TYPE_CHECKING
 
 from everyfault.application.model.ledger import WriteState
-from kafkaupgrade.text.wording import format_count, format_list, format_names
+from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Commit, Ledger

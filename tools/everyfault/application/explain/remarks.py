@@ -16,7 +16,7 @@ from everyfault.application.verdict.stops import only_retries_bad_records
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Case, Point
 from everyfault.process.client_output import last_lines
-from kafkaupgrade.text.wording import format_names
+from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.settings import DeliverySettings

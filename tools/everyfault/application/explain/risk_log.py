@@ -24,7 +24,7 @@ from everyfault.application.verdict.fates import Fate, Fates
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import DEPENDENCY_APIS, Case, format_case
 from everyfault.cases.risks import NamedInput, Risk, RiskCode
-from kafkaupgrade.text.wording import format_count, format_list, format_names
+from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.baseline import Baseline

@@ -28,7 +28,7 @@ from everyfault.application.verdict.judge import Verdict, judge_run
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import NO_FAULT, Case, Injection, Point
 from everyfault.report.results import Delivery, Result
-from kafkaupgrade.text.wording import format_count, format_names
+from kafkaproto.common.wording import format_count, format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger

@@ -10,7 +10,7 @@ from everyfault.application.verdict.fates import Fate
 from everyfault.application.verdict.stops import find_new_error
 from everyfault.cases.risks import RiskCode
 from everyfault.process.client_output import last_lines
-from kafkaupgrade.text.wording import format_count, format_list
+from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Input

@@ -26,7 +26,7 @@ from everyfault.cases.points import ALL_FAULTS, Case, format_case, number_reques
 from everyfault.process.placeholders import OUTPUT_TOPIC
 from everyfault.report.coverage import Coverage
 from everyfault.report.results import Report, Result
-from kafkaupgrade.text.wording import format_count, format_list, format_names
+from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
     from everyfault.application.explain.remarks import Remark

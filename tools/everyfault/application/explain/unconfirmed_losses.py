@@ -11,7 +11,7 @@ from everyfault.application.model.output import format_examples, quote_text, sho
 from everyfault.application.verdict import rules
 from everyfault.application.verdict.stops import has_stopped_alive
 from everyfault.cases.risks import RiskCode
-from kafkaupgrade.text.wording import format_count, format_list
+from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
     from everyfault.application.explain.covered_records import Sighting

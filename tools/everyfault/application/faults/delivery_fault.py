@@ -12,7 +12,7 @@ from everyfault.application.model.omissions import Omission
 from everyfault.cases.broker_apis import DELIVERY_APIS
 from everyfault.cases.fault_specs import select_point
 from everyfault.cases.points import DEPENDENCY_APIS, HTTP_API, BaselineRequest, Injection, Point
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.fault_values import parse_seconds
 
 if TYPE_CHECKING:

@@ -15,7 +15,7 @@ from everyfault.application.observe.traffic import Traffic
 from everyfault.application.run.run_context import RunContext
 from everyfault.application.verdict.output_choice import is_state_topic, list_side_topics
 from everyfault.cases.points import Point
-from kafkaupgrade.text.wording import format_list
+from kafkaproto.common.wording import format_list
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:

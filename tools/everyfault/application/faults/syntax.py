@@ -11,7 +11,7 @@ from everyfault.application.faults.situations.situation import Situation
 from everyfault.application.faults.table import FAULTS, find_class, list_own_classes
 from everyfault.cases.fault_specs import FaultSpec, check_action, has_word
 from everyfault.cases.points import HTTP_API
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.fault_syntax import split_parameters
 
 if TYPE_CHECKING:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import add_property_options
 from mockcontroller.node.real_brokers.config import FETCH_SESSION_SLOTS
 from mockcontroller.options.table import check

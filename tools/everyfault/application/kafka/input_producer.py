@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.kafka.topic_reader import TopicReader
 from everyfault.application.model.ledger import ACKS_ALL, Partition
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.messages import (
     AddPartitionsToTxnRequest,
     AddPartitionsToTxnResponse,

@@ -8,7 +8,7 @@ from itertools import product
 from typing import NamedTuple
 
 from everyfault.cases.points import DEPENDENCY_APIS, HTTP_API
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.addresses import LOOPBACK_HOSTS, Address
 
 

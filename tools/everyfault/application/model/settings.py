@@ -13,8 +13,8 @@ from everyfault.application.model.dependencies import Dependency, parse_dependen
 from everyfault.cases.limits import DEFAULT_TIMEOUT_S
 from everyfault.cases.points import ALL_FAULTS
 from everyfault.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, RiskCode
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import COORDINATOR_TOPICS
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.options.configs import check_topic_name
 from mockcontroller.options.table import flag
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from kafkaupgrade.text.wording import format_names
+from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Partition

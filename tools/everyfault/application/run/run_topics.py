@@ -14,7 +14,7 @@ from everyfault.application.kafka.topic_reader import TopicReader
 from everyfault.application.kafka.topics import TopicAccess
 from everyfault.application.run.input_start import InputStart
 from everyfault.process.placeholders import OUTPUT_TOPIC
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -12,7 +12,7 @@ from everyfault.application.selection.samples import list_further_writes, list_o
 from everyfault.cases.fault_specs import FaultSpec, build_cases
 from everyfault.cases.pairs import sample_pairs
 from everyfault.cases.points import BaselineRequest, Case, Point, format_case
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.baseline import Baseline

@@ -25,7 +25,7 @@ from everyfault.application.selection.samples import (
 )
 from everyfault.cases.broker_apis import READ_APIS
 from everyfault.cases.points import CALL_APIS, BaselineRequest, format_case
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger

@@ -17,7 +17,7 @@ from everyfault.process.placeholders import (
     WORK_DIR,
     select_run_placeholders,
 )
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.table import flag
 
 if TYPE_CHECKING:

@@ -9,8 +9,8 @@ from typing import NamedTuple
 from everyfault.application.model.settings import JSONL, NUMBERED_COUNT, DeliverySettings
 from everyfault.application.subject.json_records import RecordContent, parse_record
 from everyfault.application.subject.key_hash import hash_key
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.text_files import TextFileError, read_text_file
-from kafkaproto.kraft.controller_rules.options import OptionError
 from kafkaproto.records import Header
 
 _RECORD_OVERHEAD = 8

@@ -15,7 +15,7 @@ from everyfault.process.client_output import label_last_lines
 from everyfault.report.html.run_details import render_output, render_requests
 from everyfault.report.reruns import RERUN_ADVICE, format_case_options
 from everyfault.report.results import OFFLINE, OFFLINE_MEANING, Report, Result, describe_result
-from kafkaupgrade.text.wording import format_count
+from kafkaproto.common.wording import format_count
 
 _SEVERITIES = {
     Outcome.SAME: "passed",

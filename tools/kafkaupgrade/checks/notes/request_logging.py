@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.notes.notice import Scope
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Advice
 
 _LOGGER = "kafka.request.logger"
 _QUIET_LEVEL = "WARN"

@@ -13,7 +13,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.node_listeners import LISTENERS
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address
@@ -34,8 +36,6 @@ from kafkaupgrade.facts.node_settings import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import format_names
 
 _UNVERIFIED_ADDRESS = "the address"
 """The subject of the finding for a voter that may be unreachable, by which other rules recognize that finding."""

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT
 from kafkaupgrade.checks.config_hazards import Hazard, find_static_hazards, find_topic_hazards
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
@@ -21,8 +23,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.facts.verdicts import BinaryVerdicts, Objection
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 _NOT_ASKED = Unknown("to ask them, pass --kafka-home DIR or auto", inherent=True)
 _CUT_SHORT = Unknown("Kafka stops at what it rejects; check again once that is corrected")

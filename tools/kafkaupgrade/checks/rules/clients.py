@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_TOPIC_CONFIGS
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.notes import conditions
@@ -19,8 +21,7 @@ from kafkaupgrade.facts.client_evidence import RejectedClient
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.timestamps import LIMIT_CONFIG, LIMITING_RELEASE
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names, format_period
+from kafkaupgrade.text.phrases import format_period
 
 _MAX_NAMED = 5
 

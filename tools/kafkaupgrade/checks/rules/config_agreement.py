@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from itertools import count
 
 from kafkaproto.common.constants import ANONYMOUS
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.schema.secrets import is_open
 from kafkaupgrade.checks.config_differences import Comparison, Value, applies_config, compare_nodes
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, rule
@@ -20,8 +22,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import find_principal, iter_channels, read_connection
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 
 @rule(source="KIP-590; Kafka's source of 3.9.1 and 4.3.1")

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.overridden_edits import (
     OverriddenEdit,
@@ -18,7 +19,6 @@ from kafkaupgrade.checks.overridden_edits import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
 
 _ONLY_FILE = Unknown("the node has not described the file that it runs with", inherent=True)
 _WAIT = Advice.of(

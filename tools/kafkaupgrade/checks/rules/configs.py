@@ -11,10 +11,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from kafkaproto.common.constants import STATIC_VOTERS, ConfigResourceType
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules import release_changes as changes
 from kafkaproto.kraft.controller_rules.features import Update
+from kafkaproto.kraft.diagnosis.advice import Advice
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker
+from kafkaproto.kraft.diagnosis.config_advice import advise_config_change
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
-from kafkaupgrade.checks.blocker_report import Blocker
 from kafkaupgrade.checks.config_hazards import (
     Hazard,
     find_dynamic_hazards,
@@ -27,9 +30,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import read_voter_list
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.config_advice import advise_config_change
-from kafkaupgrade.text.wording import format_names
 
 _SOURCE = "Kafka's config definitions; measured on real nodes"
 _NO_QUORUM_STATE = Unknown(

@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
 from kafkaupgrade.checks.findings import Finding, Severity, Status, report_unknown, report_unknown_setting, rule
@@ -27,7 +28,6 @@ from kafkaupgrade.facts.node_settings import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
 
 
 def converts_quorum(situation: Situation) -> bool:

@@ -11,12 +11,15 @@ from collections.abc import Iterator
 from dataclasses import replace
 from itertools import chain
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.features import Cause, Rejection
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker, Report
+from kafkaproto.kraft.diagnosis.blockers import advise_unregistering
 from kafkaproto.protocol.releases import KRAFT_VERSION, known_metadata_versions
 from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade.checks.blocker_findings import advise_on_nodes, report_blockers
-from kafkaupgrade.checks.blocker_report import Blocker, Report
-from kafkaupgrade.checks.blockers import advise_unregistering
 from kafkaupgrade.checks.config_hazards import find_all_hazards
 from kafkaupgrade.checks.finalization import (
     find_obstacles,
@@ -33,9 +36,7 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import is_controller_only
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import format_metadata_version, format_names
+from kafkaupgrade.text.phrases import format_metadata_version
 
 
 def validate_now(situation: Situation) -> Report:

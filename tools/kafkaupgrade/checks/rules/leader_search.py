@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaupgrade.checks.bootstrap_lists import (
     BootstrapList,
     LeaderSearch,
@@ -24,8 +26,6 @@ from kafkaupgrade.facts.gate_terms import ACCEPT_BOOTSTRAP_SERVERS
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import format_names
 
 _ONLY_FILE = Unknown("the running node did not describe it, and its file may have been edited", inherent=True)
 

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.facts.listeners import UNCONFIRMED_ID, list_listeners
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import is_controller_only
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
 
 _SUBJECT = "the listeners"
 _UNCONFIRMED = Unknown(UNCONFIRMED_ID, inherent=True)

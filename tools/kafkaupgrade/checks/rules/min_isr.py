@@ -15,6 +15,7 @@ from itertools import pairwise
 from typing import NamedTuple
 
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, BrokerValues, MinIsrChange, Value, predict_min_isr
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
@@ -24,7 +25,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import read_min_isr
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.wording import format_names
 
 
 class MinIsr(NamedTuple):

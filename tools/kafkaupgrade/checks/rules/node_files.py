@@ -11,9 +11,11 @@ from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from kafkaproto.common.constants import PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
+from kafkaproto.common.wording import format_names
 from kafkaproto.config import node_listeners
 from kafkaproto.config.node_rules.endpoints import INTER_BROKER_LISTENER, INTER_BROKER_PROTOCOL
 from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, METADATA_LOG_DIR, list_directories
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from kafkaupgrade.checks.retired_roles import (
@@ -35,8 +37,6 @@ from kafkaupgrade.facts.node_settings import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import format_names
 
 _ESSENTIAL_SETTINGS = (PROCESS_ROLES, node_listeners.LISTENERS, node_listeners.OF_CONTROLLERS)
 _VOTER_ADDRESS_SETTINGS = (STATIC_VOTERS, QUORUM_BOOTSTRAP_SERVERS)

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaupgrade.checks.bootstrap_lists import format_correction, may_be_cut_off
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
@@ -19,8 +21,7 @@ from kafkaupgrade.facts.members import Member, find_release
 from kafkaupgrade.facts.processes import identify_process
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import capitalize, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 _LISTS_FENCED_BROKERS = "4.0"
 """The first release whose DescribeCluster can include fenced brokers (KIP-1073)."""

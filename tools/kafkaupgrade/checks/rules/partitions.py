@@ -11,7 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.release_changes import CAPS_MIN_ISR
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.availability import Availability, find_default_min_isr
 from kafkaupgrade.checks.findings import (
     Finding,
@@ -26,8 +28,7 @@ from kafkaupgrade.facts.node_settings import is_controller_only
 from kafkaupgrade.facts.partitions import Layout
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names, format_stop
+from kafkaupgrade.text.phrases import format_stop
 
 _OUTAGE_LABELS = {
     OutageKind.OFFLINE: "Offline",

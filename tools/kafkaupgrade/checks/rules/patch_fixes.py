@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Severity, rule
 from kafkaupgrade.checks.patch_exposure import Exposure
 from kafkaupgrade.checks.patches import PATCH_DEFECTS, PatchDefect, name_defective_patches
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
 
 
 @rule(source="The sources and classes of 3.9.0 to 4.4.0")

@@ -14,6 +14,9 @@ from collections.abc import Iterator
 from functools import cache, partial
 from typing import NamedTuple
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.peer_connections import (
@@ -28,9 +31,6 @@ from kafkaupgrade.facts.peer_connections import (
 from kafkaupgrade.facts.scram_users import ScramUsers
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 
 class _Defect(NamedTuple):

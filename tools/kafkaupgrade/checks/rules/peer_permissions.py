@@ -14,6 +14,8 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.builtin_plugins import PLUGINS
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.peer_authorization import (
@@ -39,8 +41,6 @@ from kafkaupgrade.facts.peer_connections import (
 )
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 
 class _Server(NamedTuple):

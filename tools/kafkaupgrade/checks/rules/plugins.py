@@ -11,6 +11,7 @@ from collections.abc import Iterator
 
 from kafkaproto.common.constants import PROCESS_ROLES
 from kafkaproto.kraft.controller_rules.release_changes import REMOVED_CLASSES
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.builtin_plugins import PLUGINS, STANDARD_AUTHORIZER
 from kafkaupgrade.checks.class_references import ClassReference, iter_references
 from kafkaupgrade.checks.findings import Finding, Severity, merge_by_node, rule
@@ -22,7 +23,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import read_setting
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import Advice
 
 _ZOOKEEPER_ADDRESSES = ("zookeeper.connect", "authorizer.zookeeper.url")
 _KAFKA_PACKAGES = ("kafka.", "org.apache.kafka.")

@@ -13,6 +13,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.common.constants import STATIC_VOTERS
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.kraft.metadata.quorum import Voter, count_majority
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaupgrade.checks.findings import (
@@ -29,9 +32,7 @@ from kafkaupgrade.facts.node_settings import read_voter_list
 from kafkaupgrade.facts.roles import Controller
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import capitalize, format_names, format_stop
+from kafkaupgrade.text.phrases import capitalize, format_stop
 
 SMALLEST_REDUNDANT_QUORUM = 3
 """The lowest number of voters that keeps a majority while one voter restarts."""

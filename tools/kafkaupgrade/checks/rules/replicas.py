@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from itertools import chain
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.availability import Availability
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule, warn_of_unknown
 from kafkaupgrade.checks.rules.partitions import format_topics, report_unconfirmed
@@ -20,8 +22,6 @@ from kafkaupgrade.facts.partitions import Layout
 from kafkaupgrade.facts.run_options import RECOVERING
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, require
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 _CONTROLLED_SHUTDOWN = "controlled.shutdown.enable"
 _THROTTLE_RATES = ("leader.replication.throttled.rate", "follower.replication.throttled.rate")

@@ -9,20 +9,21 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.features import Cause, Rejection, Update
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_ONLY, MINIMUM_LEVEL
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Advice
+from kafkaproto.kraft.diagnosis.blocker_report import Blocker
 from kafkaproto.kraft.metadata.features import MIGRATION, PRE_MIGRATION
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import KRAFT_VERSION, METADATA_VERSION, format_level
-from kafkaupgrade.checks.blocker_report import Blocker
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
 from kafkaupgrade.facts.dry_runs import names_controller
 from kafkaupgrade.facts.members import Member, find_release_ranges, supports
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import capitalize, format_metadata_version, format_names
+from kafkaupgrade.text.phrases import capitalize, format_metadata_version
 
 SNAPSHOT_FILES = "__cluster_metadata-0/*.checkpoint"
 WITH_CLUSTER_ACTION = "as a user with CLUSTER_ACTION"

@@ -9,13 +9,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, merge_by_node, report_unknown, rule
 from kafkaupgrade.checks.start_replay import StartResult, StoredConfigs, may_be_rejected, simulate_start
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import REPLACED_IN_COPY, Unknown, UnknownFactError, require
-from kafkaupgrade.text.advice import Advice
 
 _CHOOSE = Advice.of("make the file and the dynamic configs agree, and pass an edited file with --server-properties")
 

@@ -10,6 +10,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import suppress
 
+from kafkaproto.common.wording import format_list, format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.checks.findings import STATIC_CONFIGS, Finding, Severity, report_unknown, rule
 from kafkaupgrade.checks.reconfiguration import is_thread_pool
@@ -19,8 +21,7 @@ from kafkaupgrade.checks.start_replay import SNAPSHOT_CONFIGS, SNAPSHOT_INTERVAL
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, require
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import capitalize, format_list, format_names
+from kafkaupgrade.text.phrases import capitalize
 
 _NO_HISTORY = Unknown("that needs the recent records of the leader's metadata log", inherent=True)
 _MAX_LISTED_VALUES = 10

@@ -13,7 +13,9 @@ from functools import partial
 from typing import NamedTuple
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.config.node_listeners import split_list
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaupgrade.checks import feature_switches as switches
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, rule
@@ -22,8 +24,6 @@ from kafkaupgrade.checks.static_validation import is_whole_file
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown, UnknownFactError, require
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_count, format_names
 
 _MAX_NAMED = 10
 

@@ -12,7 +12,9 @@ from dataclasses import replace
 from itertools import chain
 
 from kafkaproto.common.constants import STATIC_VOTERS
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.findings import Finding, Severity, rule, warn_of_unknown
@@ -20,8 +22,7 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import is_same_address, read_voter_list
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.text.advice import AFTER_STOP_GATE, Advice
-from kafkaupgrade.text.wording import format_all_nodes, format_names
+from kafkaupgrade.text.phrases import format_all_nodes
 
 
 def list_missing_voters(situation: Situation, member: Member) -> frozenset[int]:

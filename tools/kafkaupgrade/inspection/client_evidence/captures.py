@@ -10,13 +10,13 @@ from kafkaproto.captures.capture import CapturedConnection, stream_capture
 from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.packet_counts import Outcome, PacketCounts
 from kafkaproto.captures.pcap_reader import CaptureError, Packet, read_packets
+from kafkaproto.common.wording import format_count
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 from kafkaupgrade.facts.client_evidence import ApiVersion, EvidenceFile, EvidenceKind, Period
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sightings
 from kafkaupgrade.inspection.client_evidence.sources import Source
-from kafkaupgrade.text.wording import format_count
 
 _OTHER_PROTOCOLS = (Outcome.UDP, Outcome.IP_PROTOCOL, Outcome.ETHER_TYPE)
 """What any interface carries besides TCP. It is no reason to doubt a capture that has requests."""

@@ -7,9 +7,10 @@ from dataclasses import dataclass, field
 from datetime import timedelta
 from pathlib import Path
 
+from kafkaproto.common.wording import format_list, format_names
 from kafkaupgrade.facts.client_evidence import EvidenceFile, EvidenceKind, Period, is_later, sort_periods
 from kafkaupgrade.inspection.client_evidence import rotation
-from kafkaupgrade.text.wording import format_list, format_names, format_period
+from kafkaupgrade.text.phrases import format_period
 
 _MAX_NAMED = 3
 _MAX_SILENCE = timedelta(hours=1)

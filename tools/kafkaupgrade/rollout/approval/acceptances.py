@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from typing import NamedTuple
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.findings import Finding, OutageKind
 from kafkaupgrade.checks.rule_sets import DEFECT_RULES
@@ -13,7 +14,6 @@ from kafkaupgrade.facts.run_options import ACCEPT_FORMS, RECOVERING
 from kafkaupgrade.planning.announcements import Announcements, format_announcement
 from kafkaupgrade.rollout.actions import Action
 from kafkaupgrade.rollout.errors import RolloutError
-from kafkaupgrade.text.wording import format_names
 
 _INCOMPLETE = "incomplete"
 LISTENER = "listener"

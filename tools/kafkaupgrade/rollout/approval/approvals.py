@@ -27,7 +27,7 @@ from kafkaupgrade.rollout.approval.acceptances import list_risks, name_risk
 from kafkaupgrade.rollout.approval.hosts import choose_hosts
 from kafkaupgrade.rollout.cluster.access import get_bootstrap, list_contacts, list_spare_addresses
 from kafkaupgrade.rollout.state.records import Approval, State
-from kafkaupgrade.text.wording import format_version_name
+from kafkaupgrade.text.phrases import format_version_name
 
 
 def format_goal(goal: Goal) -> str:

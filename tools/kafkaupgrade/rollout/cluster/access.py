@@ -13,6 +13,7 @@ from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.node_configs import read_own_configs
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address
@@ -27,7 +28,6 @@ from kafkaupgrade.inspection.partial_client import is_transient
 from kafkaupgrade.inspection.shutdowns import Shutdown, StopRecord, read_shutdowns, read_stop
 from kafkaupgrade.rollout.cluster.roll_call import call_roll, find_closed_ports
 from kafkaupgrade.rollout.state.records import Approval, Contact
-from kafkaupgrade.text import remedies
 
 FactsListener = Callable[[ClusterFacts], Awaitable[None]]
 

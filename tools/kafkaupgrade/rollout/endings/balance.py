@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from kafkaproto.client import ClientError
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.records.files import write_atomically
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
@@ -21,7 +22,6 @@ from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.gaps import list_compared_ids, list_withheld_ids
 from kafkaupgrade.rollout.verification.first_offsets import FirstOffsets
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
-from kafkaupgrade.text import remedies
 
 
 class Imbalance(NamedTuple):

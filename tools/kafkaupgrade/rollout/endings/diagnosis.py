@@ -11,6 +11,7 @@ from collections.abc import Collection, Mapping
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import GoalError
@@ -26,7 +27,7 @@ from kafkaupgrade.rollout.verification.node_states import is_serving
 from kafkaupgrade.rollout.verification.process_watch import ProcessWatch
 from kafkaupgrade.rollout.verification.verified_watch import SILENT, IncidentError
 from kafkaupgrade.rollout.verification.voter_check import list_peer_listeners
-from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_names
+from kafkaupgrade.text.phrases import capitalize, format_all_nodes
 
 _LAST_INSPECTION_S = 60
 """Outlasts the timeouts of a hung node, after which an inspection shows the others."""

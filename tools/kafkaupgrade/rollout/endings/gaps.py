@@ -12,7 +12,7 @@ from kafkaupgrade.rollout.verification.first_offset_records import ACCEPTED_LOSS
 from kafkaupgrade.rollout.verification.leadership import WITHHELD
 from kafkaupgrade.text.acl_caution import add_acl_caution
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import capitalize, format_all_nodes
+from kafkaupgrade.text.phrases import capitalize, format_all_nodes
 
 LIMITS_PAGE = "docs/reference/verification.md#limits-of-every-run"
 NO_RECORDS = (

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey
 from kafkaupgrade.rollout.state.losses import Replica
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.rejected_retentions import list_rejected_retentions
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import format_all_nodes, format_names
+from kafkaupgrade.text.phrases import format_all_nodes
 
 
 def list_accepted_losses(state: State) -> list[dict[str, object]]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Any, NamedTuple
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.checks.overridden_edits import (
     OverriddenEdit,
     describe_edits,
@@ -26,7 +27,6 @@ from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.config_harms import HarmKind, find_harm_kind
 from kafkaupgrade.rollout.verification.override_check import get_old_file, record_file_value, shows_running_file
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_names
 
 _AFTER_ALL_RESTARTS = (EventKind.HELD, EventKind.COMPLETED)
 _WITH_COMMANDS = (*_AFTER_ALL_RESTARTS, EventKind.PAUSED, EventKind.MANUAL)

@@ -10,6 +10,7 @@ import textwrap
 from collections.abc import Sequence
 from typing import Any
 
+from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.protocol.releases import KRAFT_VERSION
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.facts.unknown import Unknown
@@ -29,7 +30,7 @@ from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, Roll
 from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.text.document import Detail, Item, Section
-from kafkaupgrade.text.wording import capitalize, format_all_nodes, format_count, format_names
+from kafkaupgrade.text.phrases import capitalize, format_all_nodes
 
 _MAX_PRINTED_REASONS = 20
 _MAX_CLOSING_REASONS = 3

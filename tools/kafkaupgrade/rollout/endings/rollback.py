@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from kafkaupgrade.checks.rules.startup import list_levels_beyond
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -22,7 +23,6 @@ from kafkaupgrade.rollout.state.records import ChangedNode, StepStage, merge_cha
 from kafkaupgrade.rollout.verification.gates import accepts_bootstrap_servers
 from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.verification.repair_gates import list_record_options
-from kafkaupgrade.text import remedies
 from kafkaupgrade.text.document import Item
 
 

@@ -28,7 +28,7 @@ from kafkaupgrade.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock
 from kafkaupgrade.rollout.processes.restarters import CommandRestarter
 from kafkaupgrade.rollout.state.records import ChangedNode
 from kafkaupgrade.rollout.verification.node_requests import build_request, format_roles
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 _VERSION_MARK = "\N{OBJECT REPLACEMENT CHARACTER}"
 """Stands for the old version until the values are quoted."""

@@ -12,10 +12,10 @@ from __future__ import annotations
 import sys
 from collections.abc import Iterator
 
+from kafkaproto.common.wording import format_count
 from kafkaupgrade.facts.run_options import RunOptions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import PauseError
-from kafkaupgrade.text.wording import format_count
 
 
 def enforce_limits(context: RunContext) -> None:

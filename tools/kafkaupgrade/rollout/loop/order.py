@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.loop.observation import Observation
 from kafkaupgrade.rollout.progress import Round
-from kafkaupgrade.text.wording import format_names
 
 
 class RestartOrder:

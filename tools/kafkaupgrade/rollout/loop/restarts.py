@@ -41,7 +41,7 @@ from kafkaupgrade.rollout.verification.process_watch import ProcessWatch
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.sequence import Verification, record_evidence, verify_together
 from kafkaupgrade.rollout.verification.verified_watch import IncidentError
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 _RETURN_S = 60
 """How long a run that must end waits for a restarted broker. The operator has another node to attend to."""

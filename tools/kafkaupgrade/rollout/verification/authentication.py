@@ -8,10 +8,12 @@ from functools import partial
 
 import trio
 
+from kafkaproto.common.command_options import CONNECT_TO
 from kafkaproto.common.constants import SecurityProtocol
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.precedence import name_inter_broker_listener
+from kafkaproto.kraft.diagnosis.remedies import run_gate
 from kafkaproto.protocol.addresses import AddressMap
-from kafkaproto.tools.connection_options import CONNECT_TO
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, list_described_values, normalize_address
 from kafkaupgrade.facts.gate_terms import ONLY_LISTENER
 from kafkaupgrade.facts.listeners import Listener, list_listeners
@@ -23,8 +25,6 @@ from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.verification.concurrency import run_for_each
 from kafkaupgrade.rollout.verification.coverage import Coverage, Limit
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.remedies import run_gate
-from kafkaupgrade.text.wording import format_names
 
 _MAX_BROKERS_AT_ONCE = 16
 """Keeps the sockets below the usual limits of open files."""

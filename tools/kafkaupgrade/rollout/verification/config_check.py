@@ -12,6 +12,7 @@ from contextlib import suppress
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.precedence import DIRECTORY_CONFIGS
 from kafkaupgrade.checks.start_replay import StartResult, simulate_start
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -51,7 +52,6 @@ from kafkaupgrade.rollout.verification.coverage import Limit
 from kafkaupgrade.rollout.verification.gates import pass_start_gate
 from kafkaupgrade.rollout.verification.rejected_retentions import select_deletions
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_names
 
 _NEW_PROCESS = "the configs of its new process"
 

@@ -12,6 +12,7 @@ import trio
 
 from kafkaproto.client import ClientError
 from kafkaproto.common.uuids import uuid_to_text
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
@@ -27,7 +28,6 @@ from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.stranded_partitions import build_restart_request, list_stranded_topics
 from kafkaupgrade.rollout.verification.volume_repair import describe_restoration, read_placement
 from kafkaupgrade.text.document import Detail, Item
-from kafkaupgrade.text.wording import format_names
 
 FULL_DISK = "full-disk"
 _OFFSETS = "end offsets"

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kafkaproto.client import ClientError
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS
@@ -33,7 +34,6 @@ from kafkaupgrade.rollout.verification.known_losses import BrokerLosses
 from kafkaupgrade.rollout.verification.replica_repair import build_loss_report
 from kafkaupgrade.rollout.verification.retries import retry_check
 from kafkaupgrade.rollout.verification.successor_check import check_successors
-from kafkaupgrade.text.wording import format_names
 
 _MAX_NAMED_PARTITIONS = 5
 

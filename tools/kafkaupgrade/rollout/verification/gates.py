@@ -8,6 +8,7 @@ from functools import partial
 from typing import NamedTuple
 
 from kafkaproto.client.errors import ClientError, ClusterIdError
+from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.bootstrap_lists import format_correction
 from kafkaupgrade.checks.rules.leader_search import nodes_can_find_next_leader
@@ -28,8 +29,7 @@ from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.state.records import PendingRestart
 from kafkaupgrade.rollout.verification.node_states import has_seen_start_fail
 from kafkaupgrade.rollout.verification.stranded_partitions import list_stranded_topics
-from kafkaupgrade.text.advice import AFTER_STOP_GATE
-from kafkaupgrade.text.wording import capitalize, format_all_nodes
+from kafkaupgrade.text.phrases import capitalize, format_all_nodes
 
 RoundCheck = Callable[[ClusterFacts], Awaitable[None]]
 """Receives the facts of each round, and raises ``StepError`` at a failure that a gate must not wait out."""

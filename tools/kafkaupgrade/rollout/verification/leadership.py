@@ -13,6 +13,7 @@ import trio
 
 from kafkaproto.client import AdminError, ClientError
 from kafkaproto.client.errors import error_name
+from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.config.builtin import get_broker_default
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -31,7 +32,6 @@ from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.rollout.verification.lost_followers import describe_repair, find_lost_followers
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_count, format_names
 
 LEADERSHIP = "leadership"
 _AUTO_REBALANCE = "auto.leader.rebalance.enable"

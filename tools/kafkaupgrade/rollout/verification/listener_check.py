@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from kafkaproto.common.wording import format_names
 from kafkaproto.config import node_listeners
 from kafkaproto.config.precedence import CLIENT_AUTH, MECHANISMS, Scope, list_sources, resolve_text
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -21,7 +22,6 @@ from kafkaupgrade.rollout.verification.listener_records import (
     list_changes_of_trust,
 )
 from kafkaupgrade.rollout.verification.retries import retry_check
-from kafkaupgrade.text.wording import format_names
 
 _ACTIVITY = "Trying its listeners."
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.listeners import UNCONFIRMED_ID
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
@@ -17,7 +18,6 @@ from kafkaupgrade.rollout.verification.listener_records import (
     find_doubtful_port,
     list_changes_of_trust,
 )
-from kafkaupgrade.text.wording import format_names
 
 _NOT_RECORDED = "an earlier release of this tool has not recorded them"
 

@@ -6,10 +6,10 @@ from collections import Counter
 from collections.abc import Iterable, Mapping
 from typing import NotRequired, TypedDict
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS
 from kafkaupgrade.rollout.cluster.listener_probe import ListenerStage, ProbeResult
 from kafkaupgrade.rollout.cluster.tls_offers import CertificateTraits
-from kafkaupgrade.text.wording import format_names
 
 
 class ListenerTerms(TypedDict):

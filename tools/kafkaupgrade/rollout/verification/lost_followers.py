@@ -8,13 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from kafkaproto.client import ClientError
-from kafkaproto.tools.connection_options import format_option
+from kafkaproto.common.command_options import format_option
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, read_partitions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.verification.repair_gates import format_repair_gate
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import format_names
 
 
 async def find_lost_followers(context: RunContext, facts: ClusterFacts, node_id: int) -> dict[PartitionKey, set[int]]:

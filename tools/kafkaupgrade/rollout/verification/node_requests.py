@@ -14,7 +14,7 @@ from kafkaupgrade.rollout.approval.hosts import choose_hosts
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RolloutError, StepError
 from kafkaupgrade.rollout.processes.command_template import KEEP, NodeRestart
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 COMMAND_WAITS = "--command-waits"
 

@@ -15,7 +15,7 @@ from kafkaupgrade.rollout.state.accounts import UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import ChangedNode, PendingRestart
 from kafkaupgrade.rollout.verification.node_requests import format_roles
 from kafkaupgrade.rollout.verification.verified_watch import VerifiedWatch
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 _LATE_REGISTRATION = "whether it has restarted since: its registration was seen only after its verification"
 

@@ -14,6 +14,7 @@ from collections.abc import Iterable, Mapping
 from typing import NamedTuple, TypedDict
 
 from kafkaproto.client import ClientError
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionState, read_partitions
 from kafkaupgrade.rollout.errors import RESUME, StepError
@@ -21,7 +22,6 @@ from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.check import Check, StoppingNode
 from kafkaupgrade.rollout.verification.config_check import ConfigCheck
 from kafkaupgrade.rollout.verification.retries import retry_check
-from kafkaupgrade.text.wording import format_names
 
 _RACK = "broker.rack"
 

@@ -11,6 +11,8 @@ from collections.abc import Collection, Iterator, Sequence
 import trio
 
 from kafkaproto.client import ClientError
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, Severity
 from kafkaupgrade.facts.gate_terms import NO_KEEP_RECORDS
 from kafkaupgrade.facts.situation import Situation
@@ -26,8 +28,6 @@ from kafkaupgrade.rollout.verification.first_offsets import Comparison, FirstOff
 from kafkaupgrade.rollout.verification.known_losses import identify_replica, is_accepted, list_lost_starts
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
 from kafkaupgrade.rollout.verification.rejected_retentions import RejectedRetention, list_rejected_retentions
-from kafkaupgrade.text.advice import Advice
-from kafkaupgrade.text.wording import format_names
 
 _RULE = "records_are_kept"
 _REASON = "Once a broker that lacks old records leads, the other replicas delete those records too."

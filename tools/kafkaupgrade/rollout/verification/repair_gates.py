@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kafkaproto.tools.connection_options import format_option
+from kafkaproto.common.command_options import format_option
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaupgrade.facts.gate_terms import STATE_FILE
 from kafkaupgrade.planning.plan_gates import format_announcements
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.verification.rejected_retentions import list_rejected_retentions
-from kafkaupgrade.text import remedies
 
 
 def list_record_options(context: RunContext) -> list[str]:

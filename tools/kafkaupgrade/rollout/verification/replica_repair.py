@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kafkaproto.common.wording import format_names
+from kafkaproto.kraft.diagnosis import remedies
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.inspection.command_options import PLACEHOLDER
 from kafkaupgrade.rollout.approval.acceptances import DATA_LOSS, OLDER_LOSS
@@ -16,9 +18,7 @@ from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.first_offsets import Trim
 from kafkaupgrade.rollout.verification.known_losses import identify_replica
 from kafkaupgrade.rollout.verification.repair_gates import format_repair_gate
-from kafkaupgrade.text import remedies
 from kafkaupgrade.text.document import Detail, Item
-from kafkaupgrade.text.wording import format_names
 
 _COMMAND_AS_CAUSE = "If COMMAND has deleted the files, correct it, since it may do the same to each node."
 

@@ -6,6 +6,7 @@ no longer has. The broker's report of the new directory causes no election, whil
 
 from __future__ import annotations
 
+from kafkaproto.common.wording import format_names
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.partitions import Layout
 from kafkaupgrade.facts.unknown import Unknown
@@ -13,7 +14,6 @@ from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError
 from kafkaupgrade.rollout.verification.repair_gates import format_repair_gate
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import format_names
 
 
 def list_stranded_topics(context: RunContext, facts: ClusterFacts, node_id: int) -> tuple[str, ...]:

@@ -19,7 +19,7 @@ from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.state.accounts import UNSEEN_PROCESS
 from kafkaupgrade.rollout.state.records import Contact, NodeAccount
 from kafkaupgrade.text.document import Item
-from kafkaupgrade.text.wording import format_all_nodes
+from kafkaupgrade.text.phrases import format_all_nodes
 
 STOPPED = "has stopped since its restart"
 SILENT = "has stopped responding since its restart"

@@ -10,6 +10,7 @@ from collections.abc import Sequence
 from typing import TypedDict
 
 from kafkaproto.common.constants import SecurityProtocol
+from kafkaproto.common.wording import format_names
 from kafkaproto.config.precedence import CLIENT_AUTH
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
@@ -21,7 +22,6 @@ from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.check import Check, RestartedNode, StoppingNode
 from kafkaupgrade.text.document import Item, Section
-from kafkaupgrade.text.wording import format_names
 
 _GUIDE = "docs/guides/upgrades/own-checks.md#connect-as-another-voter"
 _REASON = "they authenticate to it only in an election"

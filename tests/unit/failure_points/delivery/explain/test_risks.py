@@ -15,7 +15,7 @@ from everyfault.modes import build_settings
 from everyfault.report.junit import write_junit
 from everyfault.report.page import write_page
 from everyfault.report.redaction import Redactor
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from tests.unit.docs.console import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_entries, build_run
 

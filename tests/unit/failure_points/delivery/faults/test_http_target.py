@@ -14,8 +14,8 @@ from everyfault.application.model.sources import Outputs
 from everyfault.application.run.dependencies.endpoints import drain_endpoints, open_endpoints
 from everyfault.application.run.dependencies.port import Port
 from everyfault.cases.errors import UnjudgedRunError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import unwrap_exception_group
-from kafkaproto.kraft.controller_rules.options import OptionError
 from mockcontroller.real_kafka.process import reserve_port
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_entries, build_run
 

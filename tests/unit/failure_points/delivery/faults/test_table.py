@@ -14,7 +14,7 @@ from everyfault.application.selection.service_cases import select_service_cases
 from everyfault.cases.pairs import sample_pairs
 from everyfault.cases.points import BaselineRequest, Point, format_case
 from everyfault.command.parser import build_parser
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
 from tests.unit.docs.console import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run

@@ -6,7 +6,7 @@ from everyfault.application.selection.case_selection import select_cases
 from everyfault.application.selection.samples import sample_requests
 from everyfault.cases.pairs import sample_pairs
 from everyfault.cases.points import format_case
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import build_attempt, build_request
 

@@ -12,7 +12,7 @@ from everyfault.cases.pairs import sample_pairs
 from everyfault.cases.points import format_case
 from everyfault.modes import build_settings
 from everyfault.process.placeholders import INPUT_TOPIC
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
 from tests.clients.relay_defects import DEFECTS
 from tests.unit.failure_points.delivery.runs import (

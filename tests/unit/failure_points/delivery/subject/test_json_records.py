@@ -8,7 +8,7 @@ from everyfault.application.kafka.input_producer import InputProducer
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.subject.input_records import load_input_records
 from everyfault.application.subject.key_hash import hash_key
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.records import iter_batches
 from tests.unit.failure_points.delivery.simulated_run import INPUT, SimulatedBroker
 

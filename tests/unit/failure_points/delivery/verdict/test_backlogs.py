@@ -18,7 +18,7 @@ from everyfault.cases.points import format_case
 from everyfault.modes import build_settings
 from everyfault.process.client_under_test import Command
 from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
 from tests.unit.failure_points.delivery.runs import (
     build_attempt,

@@ -15,7 +15,7 @@ from everyfault.application.model.omissions import Omission
 from everyfault.application.run.dependencies.endpoint import CallTrigger
 from everyfault.application.run.dependencies.http_api import UnavailableError
 from everyfault.cases.points import HTTP_API
-from kafkaupgrade.text.wording import format_list
+from kafkaproto.common.wording import format_list
 
 if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage

@@ -11,7 +11,7 @@ from everyfault.application.faults.situations.copies import DEFAULT_RECORDS, Cop
 from everyfault.application.faults.situations.situation import Situation, wait_until
 from everyfault.application.run.run_context import list_application_requests
 from everyfault.cases.broker_apis import READ_APIS
-from kafkaproto.kraft.controller_rules.options import OptionError
+from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
     import trio

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.model.ledger import StopReason
 from everyfault.cases.limits import DEFAULT_TIMEOUT_S
-from kafkaupgrade.text.wording import format_names
+from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.settings import DeliverySettings

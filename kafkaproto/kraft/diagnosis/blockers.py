@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Protocol
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour
 from kafkaproto.kraft.controller_rules.features import Cause, FeatureContext, Rejection, Update, find_rejections
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Action, Advice, Clause
+from kafkaproto.kraft.diagnosis.blocker_report import OBSTACLES_MAX, Blocker, Report, Role
+from kafkaproto.kraft.diagnosis.config_advice import advise_config_change
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
-from kafkaupgrade.checks.blocker_report import OBSTACLES_MAX, Blocker, Report, Role
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Action, Advice, Clause
-from kafkaupgrade.text.config_advice import advise_config_change
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues

@@ -9,13 +9,13 @@ import shlex
 from collections.abc import Mapping, Sequence
 from typing import NamedTuple
 
+from kafkaproto.common.command_options import EXPECT_CLUSTER_ID, format_option
+from kafkaproto.common.config_syntax import CONFIG_NAME, can_carry_value, format_assignment
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.kraft.metadata.quorum import QuorumState, Voter
-from kafkaproto.tools.connection_options import EXPECT_CLUSTER_ID, format_option
-from kafkaproto.tools.kafka.config_syntax import CONFIG_NAME, can_carry_value, format_assignment
 
 # Linux passes at most 128 KiB to ``sh -c``, and a reader needs far less than that.
 _MAX_TOPIC_LIST_BYTES = 8_000

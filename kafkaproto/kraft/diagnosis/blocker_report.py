@@ -11,8 +11,8 @@ from enum import StrEnum
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.kraft.controller_rules.features import Rejection, Update
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.protocol.releases import METADATA_VERSION
-from kafkaupgrade.text.advice import Advice
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues

@@ -6,9 +6,9 @@ import json
 from collections.abc import Mapping
 
 from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.kraft.metadata.configs import Resource
-from kafkaupgrade.text import remedies
-from kafkaupgrade.text.advice import Advice
 
 
 def advise_config_change(
