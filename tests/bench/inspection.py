@@ -20,10 +20,11 @@ from kafkaproto.records import iter_batches, restamp
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench import loading, programs, tap, traffic
+from tests.bench.child_time import read_child_cpu_seconds
 from tests.bench.large_messages import build_metadata_response
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.bench.timing import read_child_cpu_seconds, time_calls
+from tests.bench.timing import time_calls
 from tests.releases import NEWEST
 
 PART = "inspection"

@@ -24,8 +24,9 @@ from kafkaproto.records import decode_batch
 from kafkaproto.schema.directories import bundled_directory
 from tests.bench.cases import BATCH, Case
 from tests.bench.timing import Call
+from tests.paths import ROOT
 
-PEERS_DIRECTORY = Path(__file__).parents[2] / ".venv" / "bench-peers"
+PEERS_DIRECTORY = ROOT / ".venv" / "bench-peers"
 PEERS = {"kio": "kio.serial", "kafka-python": "kafka.protocol", "aiokafka": "aiokafka.record"}
 """For each distribution, a module that can be imported if it is installed."""
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import resource
 from collections.abc import Callable, Mapping
 from time import process_time
 
@@ -21,12 +20,6 @@ def time_calls(calls: Mapping[str, Call], rounds: int) -> dict[str, float]:
         for name, call in calls.items():
             best[name] = min(best[name], _time_round(call, counts[name]))
     return best
-
-
-def read_child_cpu_seconds() -> float:
-    """Return the total CPU time of this process's finished children."""
-    usage = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return usage.ru_utime + usage.ru_stime
 
 
 def _calibrate(call: Call) -> int:

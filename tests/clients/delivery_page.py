@@ -6,7 +6,6 @@ import os
 import re
 import statistics
 from collections.abc import Sequence
-from pathlib import Path
 from typing import Any, NamedTuple
 
 from everyfault.application.faults.rejected_write import RejectedWrite
@@ -14,8 +13,9 @@ from scripts.pages import render_table
 from tests.clients.applications import APPLICATIONS, Application
 from tests.clients.risks import format_failing_risks
 from tests.clients.tables import replace_generated_text
+from tests.paths import ROOT
 
-PAGE_PATH = Path(__file__).parents[2] / "docs/reference/delivery.md"
+PAGE_PATH = ROOT / "docs/reference/delivery.md"
 
 TIMEOUT_S = 20
 """Several times the longest run without faults. A hang at the default timeout would take much longer to repeat."""

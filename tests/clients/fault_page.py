@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
-from pathlib import Path
 from typing import NamedTuple, TypedDict
 
 from tests.clients.tables import format_table, replace_generated_text
+from tests.paths import ROOT
 
-PAGE_PATH = Path(__file__).parents[2] / "docs/reference/client-fault-results.md"
+PAGE_PATH = ROOT / "docs/reference/client-fault-results.md"
 
 _SUMMARY_TITLES = ("Client", "Command", "Cases", "Wrong")
 _FAILURE_TITLES = ("Client", "Command", "Outcome", "Cases")

@@ -8,10 +8,11 @@ import os
 import re
 import subprocess
 import sys
-from pathlib import Path
 from xml.etree import ElementTree
 
-BUILD_DIR = Path(__file__).parents[2] / "build" / "suites"
+from tests.paths import ROOT
+
+BUILD_DIR = ROOT / "build" / "suites"
 TIMEOUT_S = 1800
 
 

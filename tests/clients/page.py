@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from pathlib import Path
 from typing import NamedTuple
 
 from tests.clients.clients import OPERATIONS
 from tests.clients.tables import format_table, replace_generated_text
+from tests.paths import ROOT
 
-PAGE_PATH = Path(__file__).parents[2] / "docs/reference/clients.md"
+PAGE_PATH = ROOT / "docs/reference/clients.md"
 
 COLUMN_TITLES: Mapping[str, str] = {
     "topics": "List topics",

@@ -4,7 +4,8 @@ import re
 from pathlib import Path
 
 from mockcontroller import running_cluster
-from tests.compatibility.commands import CLUSTER_ID, Transcript, reserve_address
+from tests.closed_address import reserve_address
+from tests.compatibility.commands import CLUSTER_ID, Transcript
 
 # The cluster's voters are 3000 to 3002.
 RUNNING_VOTER = 3000

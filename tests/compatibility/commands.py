@@ -2,13 +2,12 @@
 
 import json
 import shlex
-import socket
-from contextlib import contextmanager
 from pkgutil import resolve_name
 from string import Template
 
 from tests.compatibility.recordings import mask, mask_text
-from tests.compatibility.surface import ROOT, read_scripts
+from tests.compatibility.surface import read_scripts
+from tests.paths import ROOT
 from tests.unit.tools import in_process
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
@@ -16,14 +15,6 @@ FRAME = "00000012005e00000000000700026d65000000270600"
 """An UnregisterController request for node 9990."""
 
 SCRIPTS = read_scripts(ROOT)
-
-
-@contextmanager
-def reserve_address():
-    """Yield a loopback address where nothing listens, for a stale registration that a command may probe."""
-    with socket.socket() as reserved:
-        reserved.bind(("127.0.0.1", 0))
-        yield f"127.0.0.1:{reserved.getsockname()[1]}"
 
 
 def split_command(line, variables):

@@ -8,7 +8,7 @@ from pathlib import Path
 from crc32c import crc32c
 
 from tests.compatibility.commands import FRAME, Transcript
-from tests.compatibility.surface import ROOT
+from tests.paths import ROOT
 
 EXPLANATION_PROSE = ("subject", "note", "reason")
 """The JSON keys with text for people, which may change between releases."""

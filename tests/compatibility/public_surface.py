@@ -9,13 +9,13 @@ from kafkaproto import messages
 from scripts.site.api_reference import SECTIONS
 from tests.compatibility.returned_objects import Members, list_returned_objects
 from tests.compatibility.surface import (
-    ROOT,
     list_class_members,
     list_flags,
     list_http,
     list_instance_attributes,
     list_parameters,
 )
+from tests.paths import ROOT
 
 
 def list_definitions(public_paths: list[str]) -> dict[str, Members]:

@@ -9,7 +9,6 @@ from functools import cache
 from importlib import import_module
 from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
 PACKAGES = ("everyfault", "kafkaproto", "kafkaupgrade", "mockcontroller")
 
 

@@ -12,7 +12,8 @@ import kafkaupgrade
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.connect import open_stream
 from mockcontroller import running, running_cluster
-from tests.compatibility.commands import CLUSTER_ID, Transcript, reserve_address
+from tests.closed_address import reserve_address
+from tests.compatibility.commands import CLUSTER_ID, Transcript
 from tests.compatibility.recordings import mask, mask_text
 from tests.unit.kafkaupgrade import clusters
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (

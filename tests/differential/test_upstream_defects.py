@@ -8,8 +8,9 @@ import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.clients.installation import DRIVERS_DIRECTORY
+from tests.paths import ROOT
 from tests.property.random_messages import ROUNDS
-from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
 PAGE = (ROOT / "docs/dev/upstream-defects.md").read_text("utf-8")

@@ -10,18 +10,18 @@ import gzip
 import json
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from functools import cache
-from pathlib import Path
 from typing import Any
 
 import pytest
 
 from kafkaproto import KafkaProtoError, Message, Struct, UnknownTag
 from kafkaproto.schema.model import ArrayType, StructSpec, StructType
+from tests.paths import GOLDEN
 
 Row = dict[str, Any]
 Tags = Mapping[str, list[dict[str, Any]]]
 
-CORPUS_DIRECTORY = Path(__file__).parent / "corpus"
+CORPUS_DIRECTORY = GOLDEN / "corpus"
 ROW_COUNTS = {"messages": 6372, "mutated": 5829, "ignorable": 449, "frames": 731}
 MAX_SHOWN_FAILURES = 5
 _MAX_SHOWN_CHARACTERS = 1500

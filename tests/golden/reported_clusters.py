@@ -1,9 +1,9 @@
 """The directories of real controllers that operators have reported, and a way to run the planner on them."""
 
 import json
-from pathlib import Path
 
 from tests.archives import extract_archive
+from tests.paths import GOLDEN
 from tests.unit.tools.command_lines import run_line
 
 NODE = """\
@@ -17,7 +17,7 @@ controller.quorum.voters=1@127.0.0.1:22120
 
 
 def extract_clusters(root):
-    extract_archive(Path(__file__).with_name("clusters") / "reports.tar.xz", root)
+    extract_archive(GOLDEN / "clusters" / "reports.tar.xz", root)
     return root
 
 

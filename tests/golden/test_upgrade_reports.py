@@ -12,13 +12,13 @@ Each directory belongs to controller 3, the only voter of a static quorum, and h
 """
 
 import json
-from pathlib import Path
 
 import pytest
 
 from kafkaproto.tools.kafka import kafka_configs, kafka_features
 from mockcontroller import running
 from tests.archives import extract_archive
+from tests.paths import GOLDEN
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     BLOCKED,
     check,
@@ -35,7 +35,7 @@ REJECTED = 1
 @pytest.fixture(scope="module")
 def clusters(tmp_path_factory):
     root = tmp_path_factory.mktemp("clusters")
-    extract_archive(Path(__file__).with_name("clusters") / "directories.tar.xz", root)
+    extract_archive(GOLDEN / "clusters" / "directories.tar.xz", root)
     return root
 
 

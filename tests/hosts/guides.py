@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 
-from tests.unit.docs.console import ROOT, parse_steps
+from tests.paths import ROOT
+from tests.unit.docs.console import parse_steps
 from tests.unit.docs.pages import find_files
 
 

@@ -8,7 +8,7 @@ import pytest
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
 from mockcontroller import running_cluster
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 from tests.unit.docs.pages import find_files
 
 from .real_kafka import RealCombined, Voter, random_uuid, reserve_port

@@ -24,8 +24,9 @@ from tests.interop.delivery_commands import (
     list_verdicts,
     write_orders,
 )
+from tests.paths import ROOT
 from tests.unit.command.every_fault_runs import run_every_fault
-from tests.unit.docs.console import ROOT, Session, parse_steps
+from tests.unit.docs.console import Session, parse_steps
 from tests.unit.docs.pages import Reader, find_files
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

@@ -11,8 +11,9 @@ from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.databases import start_postgres
 from tests.clients.dependencies.catalog import SCENARIOS
 from tests.clients.installation import DRIVERS_DIRECTORY, install_python_packages
+from tests.paths import ROOT
 from tests.programs import require_program
-from tests.unit.docs.console import PATH, ROOT
+from tests.unit.docs.console import PATH
 from tests.unit.docs.pages import find_files
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

@@ -10,7 +10,8 @@ import trustme
 
 from mockcontroller import running, running_cluster
 from tests.certificates import Certificates
-from tests.unit.docs.console import PATH, ROOT
+from tests.paths import ROOT
+from tests.unit.docs.console import PATH
 from tests.unit.docs.pages import find_files
 
 GUIDES = ROOT / "docs/guides"

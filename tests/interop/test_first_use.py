@@ -11,8 +11,9 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.real_kafka.process import reserve_port
+from tests.paths import ROOT
 from tests.unit.command.every_fault_runs import EVERY_FAULT, run_every_fault
-from tests.unit.docs.console import PATH, ROOT
+from tests.unit.docs.console import PATH
 from tests.unit.docs.pages import find_files
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

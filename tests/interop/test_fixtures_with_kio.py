@@ -15,7 +15,7 @@ from kio.serial.errors import BufferUnderflow, OutOfBoundValue, SerialError, Une
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.golden.fixture_files import has_label, list_vectors, name_vector, read_documents
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 
 LOADERS = {"request": index.load_request_schema, "response": index.load_response_schema}
 KIO_ERRORS = (SerialError, KeyError, ValueError, OverflowError)

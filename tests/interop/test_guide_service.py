@@ -10,8 +10,8 @@ import pytest
 from mockcontroller.real_kafka.process import reserve_port
 from tests.browser import open_at_width, save_screenshot, wait_for_text
 from tests.interop.delivery_commands import SERVICE_FLAGS
+from tests.paths import ROOT
 from tests.unit.command.every_fault_runs import EVERY_FAULT, run_every_fault
-from tests.unit.docs.console import ROOT
 from tests.unit.docs.pages import find_files
 
 pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]

@@ -17,11 +17,12 @@ from scripts.import_release import definitions, facts
 from scripts.import_release.__main__ import main
 from scripts.import_release.jars import iter_definition_texts
 from tests.interop.release_jars import require_release
+from tests.paths import ROOT
 from tests.releases import NEWEST
 
 pytestmark = pytest.mark.interop
 
-SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
+SCHEMAS = ROOT / "schemas"
 # The first line of the importer's report, which counts what it finds in the release's jars.
 SUMMARY_OF_NEWEST = "Kafka 4.4.0: 286 definitions, 95 API keys"
 SUMMARY_OF_4_2 = "Kafka 4.2.1: 279 definitions, 93 API keys"

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 from tests.unit.docs.pages import find_files
 
 (DOCUMENTED_INSTALL,) = re.findall(

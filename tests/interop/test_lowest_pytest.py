@@ -13,7 +13,7 @@ from textwrap import dedent
 
 import pytest
 
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 from tests.unit.testing.sample_tests import SYNC_TESTS, TRIO_TESTS
 
 PAGE = (ROOT / "docs/reference/compatibility.md").read_text("utf-8")

@@ -18,10 +18,10 @@ import pytest
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.protocol.releases import release_facts, release_number
 from scripts.import_release import facts
+from tests.paths import ROOT
 from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.command.process import MockProcess
 
-ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(sys.executable).parent
 MAJOR, MINOR = release_number(NEWEST_RELEASE)
 NEXT_RELEASE = f"{MAJOR}.{MINOR + 1}"

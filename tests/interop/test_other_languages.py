@@ -12,8 +12,9 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.paths import ROOT
 from tests.programs import require_program
-from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
 pytestmark = pytest.mark.interop

@@ -7,8 +7,9 @@ from contextlib import contextmanager
 
 from kafkaproto.client.blocking import AdminClient
 from tests.interop.real_kafka import reserve_port, wait_until
+from tests.paths import ROOT
 from tests.releases import NEWEST
-from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
 LAST_STATIC_VERSION = "3.8.1"

@@ -1,7 +1,8 @@
 """Apache Kafka's own ``kafka-cluster`` gets the success and the three rejections of README.md."""
 
+from tests.paths import ROOT
 from tests.releases import NEWEST
-from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
 

@@ -23,7 +23,8 @@ from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.unit.docs.console import ROOT, Session
+from tests.paths import ROOT
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 from tests.unit.mock_broker.process import running_broker_process
 

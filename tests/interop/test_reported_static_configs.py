@@ -12,6 +12,7 @@ import pytest
 
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import running
+from tests.paths import ROOT
 from tests.releases import NEWEST
 from tests.unit.mock_broker.process import running_broker_process
 
@@ -21,7 +22,7 @@ CANARY = "canary-8e15"
 
 STATIC_CONFIGS_RECORD_VERSION = 5
 """The version of RegisterBrokerRecord that has static configs."""
-CONFIG_DEFINITIONS = Path(__file__).parents[2] / f"schemas/releases/configs-{NEWEST}.json"
+CONFIG_DEFINITIONS = ROOT / f"schemas/releases/configs-{NEWEST}.json"
 REQUIRED_PROPERTIES = """\
 process.roles=broker
 node.id=1

@@ -13,7 +13,8 @@ from confluent_kafka.admin import NewPartitions
 
 from kafkaproto.client import ClientConfig
 from tests.certificates import Certificates
-from tests.unit.docs.console import ROOT, Session, parse_steps
+from tests.paths import ROOT
+from tests.unit.docs.console import Session, parse_steps
 from tests.unit.docs.pages import Reader, find_files
 from tests.upgrade.cluster import Cluster
 from tests.upgrade.network import format_host_name

@@ -29,9 +29,10 @@ from kafkaproto.schema.model import MessageKind
 from kafkaproto.schema.names import snake_case
 from tests.golden.captures import load_capture
 from tests.interop.tshark import ERROR_FILTER, Tshark, write_tshark_inputs
+from tests.paths import ROOT
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
 from tests.unit.codec.forks import FORK_TAG, REQUEST, build_tagged_field, copy_definition, write_overlay
-from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 from tests.unit.user_files.samples import DATA
 

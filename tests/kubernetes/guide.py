@@ -10,7 +10,8 @@ import subprocess
 import sysconfig
 import threading
 
-from tests.unit.docs.console import ROOT, Session, parse_steps
+from tests.paths import ROOT
+from tests.unit.docs.console import Session, parse_steps
 from tests.unit.docs.pages import find_files
 
 from .cluster import TIMEOUT_S

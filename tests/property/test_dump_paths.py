@@ -10,7 +10,7 @@ from kafkaproto.records.entries import metadata_batch
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect.dump_records import Renderer
-from tests.bench.loading import generate_history
+from tests.bench.log_history import generate_history
 from tests.seeding import SEED
 
 from .random_messages import BUNDLED, PAIRS, ROUNDS, random_message

@@ -9,7 +9,7 @@ import sys
 
 import pytest
 
-from tests.bench.explain_usage import FULL_COUNT, MEMORY_LIMIT_MB, measure_explain
+from tests.bench.explain_process import FULL_COUNT, MEMORY_LIMIT_MB, measure_explain
 from tests.bench.large_messages import SHAPES
 
 IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 
 SOURCES = {
     path.relative_to(ROOT).as_posix().removeprefix("server/"): path

@@ -17,7 +17,8 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.real_kafka.process import reserve_port
-from tests.unit.docs.console import PATH, ROOT
+from tests.paths import ROOT
+from tests.unit.docs.console import PATH
 
 _CONTAINERFILE = (ROOT / "Containerfile").read_text("utf-8")
 

@@ -1,14 +1,12 @@
 """Tests the selection of `make check`."""
 
-from pathlib import Path
-
 import pytest
 
 from tests import edit_loop
+from tests.paths import ROOT
 
 pytest_plugins = ["pytester"]
 
-ROOT = Path(__file__).resolve().parents[2]
 TESTS = """
 import subprocess
 import sys

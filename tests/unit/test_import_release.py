@@ -19,8 +19,9 @@ from scripts.import_release.__main__ import main
 from scripts.import_release.errors import ImportReleaseError
 from scripts.import_release.facts import Api, ReleaseFacts
 from scripts.import_release.jars import iter_definition_texts
+from tests.paths import ROOT
 
-SCHEMAS = Path(__file__).resolve().parents[2] / "schemas"
+SCHEMAS = ROOT / "schemas"
 MIN_BUNDLED_FILES = 291
 """A lower bound on the definitions and overlays in that directory, to detect a search that misses some."""
 NO_VERSION = -1

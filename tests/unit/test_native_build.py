@@ -12,8 +12,7 @@ from pathlib import Path
 import pytest
 
 from scripts.native.compiling import CannotBuildError, compile_native
-
-_ROOT = Path(__file__).resolve().parents[2]
+from tests.paths import ROOT
 
 _HEADER = "#define ANSWER 41"
 _SOURCE = """
@@ -64,13 +63,13 @@ class Checkout:
         self.native.mkdir(parents=True)
         (self.native / "answer.h").write_text(_HEADER, encoding="utf-8")
         (self.native / "source.c").write_text(_SOURCE, encoding="utf-8")
-        shutil.copytree(_ROOT / "scripts/native", directory / "scripts/native")
+        shutil.copytree(ROOT / "scripts/native", directory / "scripts/native")
         # These must be regular packages, or those of the real checkout would be found in their place.
         for package in ("kafkaproto", "scripts"):
             (directory / package / "__init__.py").touch()
-        shutil.copyfile(_ROOT / "kafkaproto/backends/native/__init__.py", self.native / "__init__.py")
+        shutil.copyfile(ROOT / "kafkaproto/backends/native/__init__.py", self.native / "__init__.py")
         for name in ("Makefile", "pyproject.toml", "requirements.lock", "requirements-serve.lock"):
-            shutil.copyfile(_ROOT / name, directory / name)
+            shutil.copyfile(ROOT / name, directory / name)
         (directory / ".venv").mkdir()
         for name in ("bin", "lib", "pyvenv.cfg"):
             (directory / ".venv" / name).symlink_to(Path(sys.prefix, name))

@@ -4,7 +4,7 @@ import re
 import tomllib
 from importlib.metadata import version
 
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 
 PROJECT = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))
 

@@ -11,7 +11,7 @@ import sys
 import pytest
 
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, kill_group
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 from tests.unit.source_files import SOURCES
 
 POSIX_MODULES = {"curses", "fcntl", "grp", "posix", "pty", "pwd", "readline", "resource", "syslog", "termios", "tty"}

@@ -18,7 +18,7 @@ from tests.clients.services import catalog as services
 from tests.clients.services import instances
 from tests.clients.services.installation import Installation
 from tests.clients.services.runs import Run, store_run
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 
 LOST_CASE = {"fault": "crash=before", "api": "Produce", "nth": 1, "outcome": "lost", "right": False}
 PASS = Run(exit_code=0, seconds=1.0, report={"error": None, "cases": [], "risks": []})

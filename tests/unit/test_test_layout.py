@@ -1,9 +1,10 @@
 """Test modules are independent: what several of them need is in a helper module."""
 
 import ast
-from pathlib import Path
 
-TESTS = Path(__file__).resolve().parents[1]
+from tests.paths import ROOT
+
+TESTS = ROOT / "tests"
 
 
 def list_imported_names(path):

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from tests.programs import require_program
-from tests.unit.docs.console import ROOT
 from tests.unit.source_files import SOURCES
 
 PYRIGHT = "pyright@1.1.414"

@@ -17,10 +17,10 @@ import pytest
 
 from kafkaproto.fixtures.files import build_batch_file
 from scripts.metadata_hook import IndexHook
+from tests.paths import ROOT
 
-_ROOT = Path(__file__).resolve().parents[2]
 _URL = "https://example.com/kafkaproto"
-_EXTERNAL_LINKS = set(re.findall(r"\]\((https://.*?)\)", (_ROOT / "README.md").read_text("utf-8")))
+_EXTERNAL_LINKS = set(re.findall(r"\]\((https://.*?)\)", (ROOT / "README.md").read_text("utf-8")))
 _DEFINITION_COUNT = 286
 """The number of definitions in the bundled schema set with the decommission overlay."""
 
@@ -47,7 +47,7 @@ print(json.dumps({
 def source(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The unpacked source distribution."""
     directory = tmp_path_factory.mktemp("source")
-    archive = _build(_ROOT, "sdist", directory, KAFKAPROTO_URL=_URL)
+    archive = _build(ROOT, "sdist", directory, KAFKAPROTO_URL=_URL)
     subprocess.run(["tar", "-xf", str(archive), "-C", str(directory)], check=True, timeout=60)
     (unpacked,) = (path for path in directory.iterdir() if path.is_dir())
     return unpacked
@@ -143,12 +143,12 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     files = {re.sub(f"^{_URL}/(blob|raw)/v{version}/", "", link) for link in links} - {_URL, f"{_URL}/issues"}
     assert {"docs", "CHANGELOG.md", "docs/guides/installing.md"} <= files
     assert f"{_URL}/raw/v{version}/docs/pictures/stopped-roll.svg" in links
-    assert [file for file in files if not (_ROOT / file.partition("#")[0]).exists()] == []
+    assert [file for file in files if not (ROOT / file.partition("#")[0]).exists()] == []
 
 
 def test_metadata_has_no_links_to_files_without_a_project_url(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("KAFKAPROTO_URL", raising=False)
     metadata = {"version": "1.0"}
-    IndexHook(root=str(_ROOT), config={}).update(metadata)
+    IndexHook(root=str(ROOT), config={}).update(metadata)
     assert metadata.keys() == {"version", "readme"}
     assert set(re.findall(r"\]\((.*?)\)", str(metadata["readme"]))) == _EXTERNAL_LINKS

@@ -6,7 +6,7 @@ import pytest
 import yaml
 
 from scripts.long_forms.table import FORMS
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 
 DIRECTORY = ROOT / ".github/workflows"
 FIRST_TIER = "./.github/workflows/tests.yml"

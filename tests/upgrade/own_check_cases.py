@@ -9,8 +9,8 @@ from javaproperties import dumps
 from kafkaproto.client import ClientConfig
 from kafkaupgrade.rollout.endings.gaps import NO_RECORDS
 from tests.interop.secured import build_password_settings, format_jaas_config
+from tests.paths import ROOT
 from tests.releases import NEWEST_RELEASE
-from tests.unit.docs.console import ROOT
 from tests.unit.docs.pages import find_files
 
 from .kafka_scripts import install_scripts

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 
 from scripts.pages import render_table
 from tests.clients.delivery_page import format_case
@@ -16,9 +15,10 @@ from tests.clients.public_bugs.results import Result
 from tests.clients.public_bugs.trials import OPTIONS
 from tests.clients.services.runs import Run
 from tests.clients.tables import replace_generated_text
+from tests.paths import ROOT
 from tests.releases import NEWEST
 
-PAGE_PATH = Path(__file__).parents[3] / "docs/reference/public-bugs.md"
+PAGE_PATH = ROOT / "docs/reference/public-bugs.md"
 
 _BUG_TITLES = ("Report", "Bug in", "Trigger and cause", "On plain Kafka", "Result", "Repair", "Repaired variant")
 _ACCUSATION_TITLES = ("Configurations", "`NAME` for `make long`", "Correct", "Accused")

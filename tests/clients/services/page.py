@@ -17,8 +17,9 @@ from tests.clients.services.installation import Installation
 from tests.clients.services.instances import list_unmet_faults, load_instance_run
 from tests.clients.services.runs import Run, load_runs
 from tests.clients.tables import replace_generated_text
+from tests.paths import ROOT
 
-PAGE_PATH = Path(__file__).parents[3] / "docs/reference/services.md"
+PAGE_PATH = ROOT / "docs/reference/services.md"
 
 _METHOD = f"""\
 `make long NAME=services-test` runs the default cases on the services of `tests/clients/services/catalog.py`,

@@ -9,8 +9,9 @@ from pathlib import Path
 from tests.differential.quorum_histories.driver import Outcome
 from tests.differential.quorum_histories.state import Leadership, NodeState, State
 from tests.differential.quorum_histories.steps import Action, Fault, Step
+from tests.paths import ROOT
 
-DIRECTORY = Path(__file__).parents[3] / "build" / "quorum-histories"
+DIRECTORY = ROOT / "build" / "quorum-histories"
 
 
 @dataclass(frozen=True, slots=True)

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from tests.paths import GOLDEN
 
-import tests.golden
-
-DUMPS = Path(tests.golden.__file__).parent / "dumps"
+DUMPS = GOLDEN / "dumps"
 REQUEST = bytes.fromhex("00000012005e00000000000700026d65000000270600")
 """UnregisterController v0 for node 9990, with correlation id 7 and client id "me"."""
 RESPONSE = bytes.fromhex("0000000d00000007000000000000880100")

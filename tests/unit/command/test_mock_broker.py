@@ -17,7 +17,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockController, running, running_cluster
 from mockcontroller.command import mock_broker
 from mockcontroller.state.raft import NO_LEADER
-from tests.compatibility.commands import reserve_address
+from tests.closed_address import reserve_address
 from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
 
 CANARY = "canary-5f2e"

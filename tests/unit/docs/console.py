@@ -28,11 +28,11 @@ from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.kafka import kafka_cluster, kafka_configs, kafka_features, kafka_metadata_quorum, kafka_storage
 from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller.command import main as mock_controller
+from tests.paths import ROOT
 
 PATH = os.pathsep.join([sysconfig.get_path("scripts"), os.environ["PATH"]])
 """The search path with this project's programs, as in an activated environment."""
 
-ROOT = Path(__file__).resolve().parents[3]
 
 _ELLIPSIS = "…"
 _TIMEOUT_S = 60.0

@@ -12,7 +12,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from .console import PATH, ROOT, Session, parse_steps
+from tests.paths import ROOT
+
+from .console import PATH, Session, parse_steps
 
 # A fenced code block, whose language may be followed by a file name. Rendered Markdown hides that name, so the text
 # before the block must state it. A name that only tests need has the prefix "test:".

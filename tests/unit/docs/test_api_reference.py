@@ -4,8 +4,7 @@ import re
 from importlib import import_module
 
 from scripts.site.api_reference import SECTIONS
-
-from .console import ROOT
+from tests.paths import ROOT
 
 IMPORT = re.compile(r"^(?:>>> )?from ((?:kafkaproto|mockcontroller)[\w.]*) import (.+)$", re.MULTILINE)
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from functools import cache
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
 
-ROOT = Path(__file__).resolve().parents[3]
+from tests.paths import ROOT
+
 DIRECTORIES = ("server", "kafkaproto", "kafkaupgrade", "scripts", "tests", "docs")
 DEFAULT_PAGE = "kafka-behaviour"
 """The page of a citation that names none."""

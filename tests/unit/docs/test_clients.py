@@ -6,9 +6,8 @@ Requirement ids, such as S1, are defined in docs/dev/requirements.md.
 from __future__ import annotations
 
 import re
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[3]
+from tests.paths import ROOT
 
 
 def list_defined_tests() -> set[str]:

@@ -5,8 +5,7 @@ import re
 import pytest
 
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
-
-from .console import ROOT
+from tests.paths import ROOT
 
 PARSERS = build_parsers()
 

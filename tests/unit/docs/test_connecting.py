@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from tests.paths import ROOT
 from tests.unit.tools.command_lines import run_line
 
-from .console import ROOT
 from .pages import find_files, read_manual
 
 

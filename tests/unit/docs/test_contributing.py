@@ -6,7 +6,7 @@ import tomllib
 
 import pytest
 
-from .console import ROOT
+from tests.paths import ROOT
 
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
 ARCHITECTURE = (ROOT / "docs/dev/architecture.md").read_text("utf-8")

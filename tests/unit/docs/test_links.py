@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from .console import ROOT
+from tests.paths import ROOT
 
 DOCS = ROOT / "docs"
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]

@@ -8,8 +8,7 @@ import pytest
 from scripts.long_forms.errors import UsageError
 from scripts.long_forms.selection import select_jobs
 from scripts.long_forms.table import FORMS
-
-from .console import ROOT
+from tests.paths import ROOT
 
 PAGES = ("*.md", "docs/**/*.md")
 SOURCES = ("kafkaproto/**/*.py", "kafkaupgrade/**/*.py", "server/**/*.py", "scripts/**/*.py", "tests/**/*.py")

@@ -6,8 +6,8 @@ import pytest
 
 from scripts.site import conf
 from scripts.site.contents import TOOL_GROUPS
+from tests.paths import ROOT
 
-from .console import ROOT
 from .pages import read_manual
 
 MANUAL = read_manual()

@@ -12,10 +12,11 @@ import pytest
 from mockcontroller import running, running_cluster
 from mockcontroller.decisions.configs import loggers
 from tests.golden.captures import load_capture
+from tests.paths import ROOT
 from tests.unit.control.harness import control_port
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
 
-from .console import ROOT, Session
+from .console import Session
 from .pages import Reader, find_files, has_examples, read_manual
 
 TESTED_ELSEWHERE = {

@@ -11,8 +11,9 @@ import subprocess
 import pytest
 
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
+from tests.paths import ROOT
 
-from .console import PATH, ROOT
+from .console import PATH
 from .pages import find_files
 
 PAGE = (ROOT / "docs/guides/upgrades/statefulsets.md").read_text("utf-8")

@@ -3,7 +3,6 @@
 import copy
 import gzip
 import json
-from pathlib import Path
 
 import pytest
 
@@ -11,11 +10,12 @@ import kafkaproto
 from kafkaproto.messages import BrokerHeartbeatRequest, BrokerRegistrationResponse, RegisterBrokerRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.requests import Client, RequestContext
+from tests.paths import GOLDEN
 from tests.unit.controller.harness import dispatch_request, running_controller
 
 from .broker_requests import CLUSTER_OPTIONS
 
-SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
+SESSIONS = GOLDEN / "sessions" / "sessions.jsonl.gz"
 REPLAYED_APIS = (ApiKey.BROKER_REGISTRATION, ApiKey.BROKER_HEARTBEAT)
 MIN_RECORDED_HEARTBEATS = 8
 """Each replay has at least this many, so fewer mean that the recording was not read completely."""

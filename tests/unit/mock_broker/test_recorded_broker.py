@@ -5,7 +5,6 @@ from __future__ import annotations
 import gzip
 import json
 from itertools import groupby
-from pathlib import Path
 
 from kafkaproto.messages import BrokerHeartbeatRequest
 from kafkaproto.protocol.api_keys import ApiKey
@@ -13,10 +12,11 @@ from kafkaproto.protocol.frames import Request
 from kafkaproto.sets import SchemaSet
 from mockcontroller.mock_broker.registration import registration_request
 from mockcontroller.mock_broker.settings import BrokerSettings
+from tests.paths import GOLDEN
 
 from .controllers import CLUSTER_ID, SCHEMA_SET
 
-SESSIONS = Path(__file__).resolve().parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
+SESSIONS = GOLDEN / "sessions" / "sessions.jsonl.gz"
 RECORDED_BROKER_ID = 1
 RECORDED_LISTENER = "127.0.0.1:29096"
 

@@ -16,7 +16,6 @@ import weakref
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 
 import pytest
 
@@ -28,13 +27,13 @@ from kafkaproto.messages.api_versions_response import ApiVersion
 from kafkaproto.messages.metadata_request import MetadataRequestTopic
 from kafkaproto.records import BatchError, Compression, Header, Record, decode_batch, encode_batch
 from kafkaproto.records.batch import HEADER
+from tests.paths import ROOT
 from tests.property.all_paths import get_codec
 from tests.property.random_messages import PAIRS, random_damage, random_message
 from tests.unit.native.c_codec import read_in_c, write_in_c
 
 pytestmark = pytest.mark.skipif(backend == "pure", reason="the codec in C was not built, or is turned off")
 
-ROOT = Path(__file__).parents[3]
 MAX_BLOCK_GROWTH = 50
 """Tolerates allocations of the interpreter itself, over more than 10,000 calls."""
 

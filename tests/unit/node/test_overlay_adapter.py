@@ -22,9 +22,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from mockcontroller.embedded.json_views import explain_received
 from mockcontroller.exchange.identification import MOCK_TAG
+from tests.paths import ROOT
 from tests.unit.codec.forks import REQUEST, RESPONSE, build_tagged_field, copy_definition, write_overlay
 from tests.unit.codec.samples import build_field
-from tests.unit.docs.console import ROOT, Session
+from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
 STALE_ID = 9990

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import random
 import struct
-from pathlib import Path
 
 from crc32c import crc32c
 
 from kafkaproto.records import Header, Record
+from tests.paths import ROOT
 
-BATCH_1000 = Path(__file__).parents[2] / "bench" / "samples" / "batch1000.bin"
+BATCH_1000 = ROOT / "tests" / "bench" / "samples" / "batch1000.bin"
 """A batch of 1,000 records, which the benchmarks use too."""
 
 # The positions of the fields in a batch, independent of the codec's own constants.

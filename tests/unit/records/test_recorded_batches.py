@@ -8,7 +8,6 @@ from __future__ import annotations
 import gzip
 import json
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -17,8 +16,9 @@ from kafkaproto.messages import FetchResponse, FetchSnapshotResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.records import encode_batch, iter_batches
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
+from tests.paths import GOLDEN
 
-_SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
+_SESSIONS = GOLDEN / "sessions" / "sessions.jsonl.gz"
 
 
 def _iter_recorded_batches() -> Iterator[bytes]:

@@ -18,6 +18,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller import running
+from tests.paths import GOLDEN
 from tests.unit.command.process import run_mock_controller
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID
@@ -29,7 +30,7 @@ from tests.unit.storage.config_logs import (
 )
 
 STATIC_CONFIGS = (("num.io.threads", "8"), ("ssl.key.password", None))
-SESSIONS = Path(__file__).parents[2] / "golden" / "sessions" / "sessions.jsonl.gz"
+SESSIONS = GOLDEN / "sessions" / "sessions.jsonl.gz"
 
 
 @pytest.fixture(params=[False, True], ids=["log", "snapshot"])

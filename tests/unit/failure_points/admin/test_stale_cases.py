@@ -13,6 +13,7 @@ from everyfault.report.results import Result
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.command_options import OptionError
 from mockcontroller import every_fault
+from tests.paths import ROOT
 
 pytest_plugins = ["pytester"]
 
@@ -50,7 +51,7 @@ def test_default_case_only_warns(tmp_path):
 
 
 def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):
-    monkeypatch.setenv("PYTHONPATH", str(Path(__file__).parents[4]))
+    monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(f"""
         from {__name__} import BROKERS, set_quota
 

@@ -7,7 +7,7 @@ import pytest
 
 from kafkaproto.common.constants import AclOperation
 from mockcontroller import running
-from tests.compatibility.commands import reserve_address
+from tests.closed_address import reserve_address
 from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
     ALLOW_BY_DEFAULT,
     BLOCKED,

@@ -12,6 +12,7 @@ from kafkaupgrade.facts.cluster import StaticConfig
 from kafkaupgrade.rollout.entry_points import Console
 from kafkaupgrade.rollout.verification.config_comparison import record_announcements
 from kafkaupgrade.rollout.verification.config_harms import ENDPOINT_CONFIGS, RULES
+from tests.paths import ROOT
 from tests.unit.kafkaupgrade.clusters import build_cluster, configure, edit_file
 from tests.unit.kafkaupgrade.rollout.described_configs import HOURS, describe
 
@@ -319,7 +320,7 @@ def test_each_config_of_each_release_is_either_judged_or_listed_as_harmless():
 
 
 def test_the_reference_has_each_rule():
-    page = (Path(__file__).parents[4] / "docs/reference/verification.md").read_text()
+    page = (ROOT / "docs/reference/verification.md").read_text()
 
     assert [name for name in RULES if f"`{name}`" not in page] == []
 

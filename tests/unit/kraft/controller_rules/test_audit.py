@@ -21,13 +21,13 @@ from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import BrokerRegistrationChangeRecord, ConfigRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import UNFENCED
+from tests.paths import ROOT
 from tests.unit.controller.harness import Peer, running_controller
 from tests.unit.decisions.configs.reporting_brokers import build_reporting_registration, send_registration
 from tests.unit.handlers.broker_requests import CLUSTER_ID
 from tests.unit.handlers.config_requests import BROKER, SET, TOPIC, alter_configs
 from tests.unit.handlers.feature_requests import build_feature_update, send_feature_update
 
-ROOT = Path(__file__).parents[4]
 RULES = """
 [[constraint]]
 resource = "broker"

@@ -28,10 +28,11 @@ from kafkaproto.records.snapshot import SnapshotWriter
 from mockcontroller import running
 from tests.archives import extract_archive
 from tests.log_writer import LogWriter
+from tests.paths import GOLDEN
 from tests.unit.kraft.log_reading.samples import NOW_MS, PARTITION, build_directory_id, build_feature, write_batch
 
 LEVEL_3_9 = 21
-ARCHIVES = Path(__file__).parents[3] / "golden" / "clusters"
+ARCHIVES = GOLDEN / "clusters"
 ID, OTHER_ID, THIRD_ID = (uuid.UUID(int=number, version=4) for number in (1, 2, 3))
 DIRECTORY_ID = build_directory_id(5)
 MIGRATING_DIRECTORY = uuid.UUID(int=0)

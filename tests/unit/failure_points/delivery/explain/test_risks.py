@@ -16,7 +16,7 @@ from everyfault.report.junit import write_junit
 from everyfault.report.page import write_page
 from everyfault.report.redaction import Redactor
 from kafkaproto.common.command_options import OptionError
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_entries, build_run
 
 pytest_plugins = ["pytester"]

@@ -16,7 +16,7 @@ from everyfault.cases.points import BaselineRequest, Point, format_case
 from everyfault.command.parser import build_parser
 from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
-from tests.unit.docs.console import ROOT
+from tests.paths import ROOT
 from tests.unit.failure_points.delivery.runs import build_baseline, build_case, build_run
 
 PLAN = Plan.of({"real_brokers": 2, "proxy_brokers": True})
