@@ -8,7 +8,7 @@ MIN     := 3.11
 LISTEN  ?= 127.0.0.1:9093
 SERVE   ?= --listen $(LISTEN) --register 9990=4.0
 TESTS   ?=
-PART    := 1/1
+AREA    :=
 BENCH   ?=
 FIGURES ?= build/bench.json
 PEERS   := $(VENV)/bench-peers
@@ -18,18 +18,11 @@ PLOTS   := $(VENV)/plots
 PUBLISH := $(VENV)/publish
 PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
 KERBEROS := gssapi==1.12.0 decorator==5.3.2
-CODEC   := tests/golden tests/property --ignore tests/property/upgrades --ignore tests/property/delivery \
-	tests/unit/codec tests/unit/compiler tests/unit/records
 DEBIAN_PYTHON := /usr/bin/python3
-# What has differed on that Python: the text parsers, a SASL login with the settings of the guide, TLS errors and argparse.
-DEBIAN_TESTS := tests/unit/test_regular_expressions.py tests/unit/security tests/unit/user_files tests/unit/config \
-	tests/unit/captures/test_dumps.py tests/unit/captures/test_escapes.py tests/unit/client/test_settings.py \
-	tests/unit/codec/test_properties.py tests/unit/codec/test_schema_parse.py tests/unit/codec/test_schema_errors.py \
-	tests/unit/kafkaupgrade/inspection/test_node_files.py tests/property/test_properties.py tests/property/test_user_files.py \
-	tests/unit/docs/test_connecting.py tests/unit/listener/test_tls.py tests/unit/client/test_tls_failures.py \
-	tests/unit/tools/test_every_program.py
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
+# The directories of the groups of tests that AREA names. Without it, this is empty, and pytest runs all groups.
+GROUPS   = $(addprefix tests/,$(AREA))
 NATIVE  := kafkaproto/backends/native/_native.abi3.so
 
 # Empty where no interpreter is new enough. Each is run, since a name on the path need not work.
@@ -43,8 +36,8 @@ find_python = for p in $(PYTHON) python3 python3.14 python3.13 python3.12 python
 unexport PYTHONDONTWRITEBYTECODE
 
 # The groups of `make help`. Each target's text is the comment after its ##.
-DAILY_WORK := setup serve check test lint fmt generate docs clean help
-LONG_TESTS := test-apply test-core test-debian test-nightly test-extended sanitize bench long
+DAILY_WORK := setup serve test lint fmt generate docs clean help
+LONG_TESTS := test-apply test-core test-debian test-nightly test-extended test-pure sanitize bench long
 RELEASING  := wheel dist workflows pictures schemas lock
 .PHONY: force kerberos lowest-test upgrade-properties $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
@@ -108,12 +101,9 @@ install_once = [ -d $(1) ] || { echo "make: installing what this needs into $(1)
 serve: $(SERVE_READY) $(NATIVE) ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
 	@exec $(BIN)/mock-controller $(SERVE)
 
-check: lint ## for the edit loop: lint, and the tests of the codec, client, handlers, options and planner that start no process
-	$(BIN)/pytest -q $(SHARED) --edit-loop
-
 # Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
-test: setup ## run the quick tests, with a fixed seed (TESTS="paths or options" selects any tests)
-	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
+test: setup ## run the quick tests, with a fixed seed (AREA=mock runs one directory of tests/, and TESTS="paths or options" selects any tests)
+	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended" $(GROUPS))
 
 # The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.
 kerberos: setup
@@ -132,13 +122,15 @@ test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argpar
 	@$(DEBIAN_PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
 		echo "make: $(DEBIAN_PYTHON) is missing, or older than $(MIN) (on Debian 12: apt-get install python3-venv)" >&2; exit 1; }
 	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/for$(subst /,-,$(DEBIAN_PYTHON)) PYTHON=$(DEBIAN_PYTHON) \
-		$(if $(TESTS),,TESTS='$(SHARED) -m "not extended" $(DEBIAN_TESTS)')
+		$(if $(TESTS),,TESTS='$(SHARED) -m "debian and not extended"')
 
-test-nightly: workflows sanitize test-extended upgrade-properties ## the second tier: workflows, sanitize, test-extended, and the properties of upgrades on a new seed
+test-nightly: workflows sanitize test-pure test-extended upgrade-properties ## the second tier: workflows, sanitize, test-pure, test-extended, and the properties of upgrades on a new seed
 
-test-extended: kerberos ## run all tests that make test omits: real nodes, other languages, docs, and the codec without its C extension (PART=2/5 runs the second of five parts)
-	$(BIN)/pytest $(SHARED) --part $(PART) -m extended
-	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) --part $(PART) $(CODEC)
+test-extended: kerberos ## run all tests that make test omits: real nodes, other languages and docs (AREA=mock runs one directory of tests/)
+	$(BIN)/pytest $(SHARED) -m extended $(GROUPS)
+
+test-pure: setup ## run the tests of the codec without its C extension
+	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) -m pure
 
 lint: setup ## ruff, mypy, import layers, drift of generated files
 	$(BIN)/ruff check
@@ -167,7 +159,7 @@ bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --
 	$(BIN)/python -m tests.bench --json $(FIGURES) $(BENCH)
 
 sanitize: setup ## the tests of the codec under AddressSanitizer and UndefinedBehaviorSanitizer (TESTS="paths or options")
-	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(SHARED) $(CODEC:tests/unit/codec=tests/unit/native))
+	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(SHARED) -m sanitized)
 
 # The recipe of the long form of this name, which shares the installer and the options of make test.
 lowest-test: setup

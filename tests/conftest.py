@@ -21,7 +21,7 @@ settings.load_profile("untimed")
 # Helper modules assert too, and pytest explains a failed assertion only in modules that it rewrites.
 pytest.register_assert_rewrite("tests.differential", "tests.golden", "tests.interop", "tests.property", "tests.unit")
 
-pytest_plugins = ["tests.edit_loop", "tests.parts", "tests.tiers"]
+pytest_plugins = ["tests.tiers"]
 
 browser = _browser.browser
 

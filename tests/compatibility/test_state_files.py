@@ -13,6 +13,9 @@ from tests.compatibility import loss_states
 from tests.compatibility.recordings import find_differences
 from tests.compatibility.state_files import resume
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 STAGES = {
     f"{path.stem} {name}": stage
     for path in sorted(Path(__file__).parent.glob("data/state-files/*.json"))

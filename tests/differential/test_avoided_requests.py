@@ -19,7 +19,6 @@ from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST, NEWEST_RELEASE
 
 pytestmark = [
-    pytest.mark.interop,
     pytest.mark.usefixtures("silent_mock_log"),
     pytest.mark.skipif(ROUNDS == 1, reason="the requests that are avoided are sent by make long NAME=differential"),
 ]

@@ -22,8 +22,6 @@ from tests.releases import NEWEST
 from tests.seeding import SEED
 from tests.unit.records import compression_samples
 
-pytestmark = pytest.mark.interop
-
 PROGRAM = "Batches.java"
 DRAWS_PER_ROUND = 15
 MIN_OUTCOMES = {"batch damaged anywhere": 12, "batches in a row": 12, "damaged header": 1, "damaged records": 4}

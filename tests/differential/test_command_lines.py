@@ -15,8 +15,6 @@ from tests.differential.tool_side import running_sides
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
-pytestmark = pytest.mark.interop
-
 RANDOM_LINE_COUNT = 70 * ROUNDS
 TIMEOUT_S = 300 + RANDOM_LINE_COUNT
 """Five minutes, and a second for each random line."""

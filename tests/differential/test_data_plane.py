@@ -6,8 +6,6 @@ The first broker leads every partition and is the coordinator. The second is a f
 import random
 from contextlib import ExitStack, closing, contextmanager
 
-import pytest
-
 from kafkaproto import messages
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -20,8 +18,6 @@ from tests.interop.three_brokers import mock_brokers, real_brokers
 from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST
 from tests.seeding import SEED
-
-pytestmark = pytest.mark.interop
 
 ROLES = ("leader", "follower", "non-replica")
 RECIPIENTS = ("leader", "leader", "leader", "follower", "non-replica")

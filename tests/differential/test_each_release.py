@@ -32,7 +32,7 @@ from tests.differential.steps import (
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
+pytestmark = pytest.mark.usefixtures("silent_mock_log")
 
 STEPS = 150
 STEPS_BEFORE_KRAFT_UPGRADE = 15

@@ -19,7 +19,7 @@ from tests.differential.node_configs.shapes import draw_config
 from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("seed")]
+pytestmark = pytest.mark.usefixtures("seed")
 
 CONFIG_COUNT = 250 * ROUNDS
 MAX_MISSED_PERCENT = 1

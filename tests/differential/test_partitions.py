@@ -18,8 +18,6 @@ from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST_RELEASE
 from tests.seeding import SEED
 
-pytestmark = pytest.mark.interop
-
 ACTIONS_PER_HISTORY = 60
 SCENARIOS = (Scenario(metadata_version=NEWEST_RELEASE),)
 LONG_RUN_SCENARIOS = (

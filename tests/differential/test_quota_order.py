@@ -15,7 +15,7 @@ from tests.property.random_messages import ROUNDS
 from tests.seeding import SEED
 from tests.unit.broker_role.requests import build_request
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
+pytestmark = pytest.mark.usefixtures("silent_mock_log")
 
 STEPS = 60
 STEPS_PER_PHASE = 15

@@ -16,7 +16,7 @@ from tests.interop.real_kafka import RealBroker
 from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST, NEWEST_RELEASE
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log"), pytest.mark.timeout(300)]
+pytestmark = [pytest.mark.usefixtures("silent_mock_log"), pytest.mark.timeout(300)]
 
 REAL_BROKER_ID = 10
 """An id that the cases do not register."""

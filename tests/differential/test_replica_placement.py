@@ -13,8 +13,6 @@ from tests.differential.simulated_cluster import SimulatedCluster
 from tests.differential.steps import build_topic_creation
 from tests.releases import NEWEST_RELEASE
 
-pytestmark = pytest.mark.interop
-
 BROKER_ID = 2
 """The broker that goes through every state."""
 OTHER_BROKER_ID = 1

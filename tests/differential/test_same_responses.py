@@ -25,7 +25,7 @@ from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.seeding import SEED
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
+pytestmark = pytest.mark.usefixtures("silent_mock_log")
 
 STEPS_PER_SCENARIO = 130
 MIN_COMPARED_PER_ROUND = 300

@@ -24,8 +24,6 @@ from tests.property.random_messages import ROUNDS
 from tests.releases import NEWEST
 from tests.seeding import SEED
 
-pytestmark = pytest.mark.interop
-
 SCHEMA_VERSION_COUNT = 744
 """The number of valid versions, summed over the message definitions of Kafka 4.4.0."""
 LIMIT_COUNT = 5

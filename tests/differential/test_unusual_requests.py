@@ -15,7 +15,7 @@ from tests.differential.pair import Scenario, Tally, running_pair
 from tests.differential.simulated_cluster import SESSION_MS, SimulatedCluster
 from tests.releases import NEWEST
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("silent_mock_log")]
+pytestmark = pytest.mark.usefixtures("silent_mock_log")
 
 TOPIC = "orders"
 LEADER_ID = 1

@@ -147,7 +147,6 @@ def test_values_of_an_exchange_match_its_bytes(exchange):
 
 
 @with_each_exchange
-@pytest.mark.process
 def test_mock_options_of_an_exchange_reproduce_its_responses_and_records(exchange):
     with MockProcess(*exchange["mockOptions"], "--control", "127.0.0.1:0") as mock:
         address = find_mock_address(mock, exchange["nodeId"])

@@ -152,7 +152,6 @@ def test_secret_that_is_joined_to_another_setting_is_not_shown(plan_upgrade, lin
     assert "canary" not in json.dumps(report)
 
 
-@pytest.mark.process
 def test_value_that_the_terminal_cannot_show_is_escaped(clusters, tmp_path):
     file = tmp_path / "server.properties"
     file.write_text(f"{NODE}compression.type=\\u00e9\n")

@@ -1,4 +1,4 @@
-"""Provides fixtures that start real Kafka nodes, and marks every test in this directory as `interop`.
+"""Provides fixtures that start real Kafka nodes.
 
 Before it starts a node, each fixture calls `kafka_tools`, which skips or fails the test if real Kafka cannot run.
 """
@@ -10,7 +10,6 @@ import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import cache
-from pathlib import Path
 from typing import NamedTuple
 
 import pytest
@@ -26,15 +25,7 @@ from .real_kafka import RealBroker, RealController
 from .real_quorum import RealQuorum
 from .shared_tools import SharedTools
 
-HERE = Path(__file__).parent
 _controller_ids = itertools.count(9000)
-
-
-def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    # The hook receives the items of the whole run.
-    for item in items:
-        if HERE in item.path.parents:
-            item.add_marker("interop")
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

@@ -4,8 +4,6 @@ import pytest
 from confluent_kafka import ConsumerGroupTopicPartitions, KafkaException, TopicPartition
 from confluent_kafka.admin import AdminClient, NewTopic, OffsetSpec
 
-pytestmark = pytest.mark.interop
-
 
 def connect(mock):
     return AdminClient({"bootstrap.servers": mock.bootstrap_server})

@@ -18,8 +18,6 @@ from .real_kafka import wait_until
 from .resident_tools import resident_tools
 from .three_brokers import mock_brokers, real_brokers
 
-pytestmark = pytest.mark.interop
-
 JAVA_TOOL_CLASSES = {
     "kafka-log-dirs": "org.apache.kafka.tools.LogDirsCommand",
     "kafka-delete-records": "org.apache.kafka.tools.DeleteRecordsCommand",
@@ -145,6 +143,7 @@ def file_paths(tmp_path):
     return {name: str(tmp_path / name) for name in PARTITION_FILES}
 
 
+@pytest.mark.core
 def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path, file_paths):
     require_program("kcat")
     with (

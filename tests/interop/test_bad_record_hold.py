@@ -7,7 +7,7 @@ from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.relay_defects import name_case
 from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command, list_verdicts, write_orders
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 BAD_RECORD = name_case("bad-record")
 CRASH_AT_WRITE = {"http": "crash-in-call@Http#1", "kafka": "crash=before@Produce#1"}

@@ -41,6 +41,7 @@ def run_commands(kafka_tools):
     return run
 
 
+@pytest.mark.core
 def test_kafka_reads_each_valid_vector_to_its_batches_and_records(run_commands):
     results = run_commands({name: f"read {vector['data']}" for name, vector in VALID.items()})
     for name, vector in VALID.items():
@@ -48,12 +49,14 @@ def test_kafka_reads_each_valid_vector_to_its_batches_and_records(run_commands):
         assert json.loads(results[name]) == {key: vector[key] for key in ("batches", "partialBytes")}, name
 
 
+@pytest.mark.core
 def test_kafka_rejects_each_invalid_vector_for_its_defect(run_commands):
     results = run_commands({name: f"read {vector['data']}" for name, vector in INVALID.items()})
     for name, vector in INVALID.items():
         assert re.match(rf"error [\w.]+\.({REJECTIONS[vector['category']]}):", results[name]), (name, results[name])
 
 
+@pytest.mark.core
 def test_kafkas_cleaner_writes_the_compacted_batches(run_commands):
     """The first batch of ``batches-removed`` is the one from which the others' records are removed."""
     whole, _ = iter_batches(bytes.fromhex(VALID["batches-removed"]["data"]))

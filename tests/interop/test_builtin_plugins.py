@@ -10,8 +10,6 @@ from kafkaproto.protocol.releases import LAST_TESTED_PATCHES, is_since
 from kafkaupgrade.checks.builtin_plugins import PLUGINS
 from tests.interop.release_jars import fetch_jars
 
-pytestmark = pytest.mark.extended
-
 VERSIONS = {release: version for release, version in dict(LAST_TESTED_PATCHES).items() if is_since(release, "3.6")}
 _INTERFACES = {
     "AlterConfigPolicy", "AuthenticateCallbackHandler", "Authorizer", "ClientQuotaCallback", "ConfigProvider",

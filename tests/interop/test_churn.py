@@ -5,7 +5,7 @@ import pytest
 from mockcontroller import every_fault
 from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command, list_verdicts, write_orders
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 LEADER_CHURN = "leader-churn@Input#21"
 GROUP_CHURN = "group-churn@Input#21"

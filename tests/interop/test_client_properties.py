@@ -19,8 +19,6 @@ from . import secured
 from .real_kafka import RealController
 from .resident_tools import resident_tools
 
-pytestmark = pytest.mark.extended
-
 SERVER_PROPERTIES = {
     **use_key_store("server.p12"),
     **use_trust_store(),

@@ -13,8 +13,6 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 from tests.programs import require_program
 from tests.releases import NEWEST
 
-pytestmark = pytest.mark.interop
-
 
 @pytest.fixture(autouse=True)
 def _require_kafka(kafka_tools):

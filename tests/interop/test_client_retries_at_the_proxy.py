@@ -5,8 +5,6 @@ from confluent_kafka import Consumer, Producer, TopicPartition
 
 from tests.releases import NEWEST
 
-pytestmark = pytest.mark.interop
-
 
 @pytest.fixture
 def mock(make_mock_controller, kafka_tools):

@@ -8,8 +8,6 @@ from confluent_kafka.admin import AdminClient
 
 from tests.releases import NEWEST
 
-pytestmark = pytest.mark.interop
-
 
 @pytest.fixture
 def mock(make_mock_controller, kafka_tools):

@@ -29,7 +29,7 @@ from tests.unit.command.every_fault_runs import run_every_fault
 from tests.unit.docs.console import Session, parse_steps
 from tests.unit.docs.pages import Reader, find_files
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 PRODUCER = [sys.executable, str(CLIENT_PROGRAMS / "confluent_producer.py"), "{bootstrap_server}", "{output_topic}"]
 CONSUMER = [

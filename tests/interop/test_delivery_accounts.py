@@ -8,7 +8,7 @@ from mockcontroller import every_fault
 from tests.interop.delivery_commands import RELAY, TRANSACTIONAL_RELAY, build_command, find_warning, list_verdicts
 from tests.unit.command.every_fault_runs import run_every_fault
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 
 def test_loss_without_faults_is_wrong_and_the_printed_options_repeat_it():

@@ -8,7 +8,7 @@ from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.installation import DRIVERS_DIRECTORY
 from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 ORDERS = DRIVERS_DIRECTORY / "services" / "orders.jsonl"
 OUTAGE = "outage@Http#3"

@@ -10,7 +10,7 @@ from tests.interop.delivery_commands import RELAY, build_command, find_warning, 
 from tests.releases import NEWEST
 from tests.unit.command.every_fault_runs import run_every_fault
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 UNCHECKED_PRODUCER = build_command("unchecked_producer.py", "{output_topic}")
 REJECTION = "rejected-write@Produce#1"

@@ -16,7 +16,7 @@ from tests.interop.delivery_commands import (
 )
 from tests.unit.command.every_fault_runs import run_every_fault
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 REJECTION = "rejected-write@Produce#1"
 CRASH = "crash=after@OffsetCommit#1"

@@ -8,7 +8,7 @@ from mockcontroller import every_fault
 from tests.clients.relay_defects import TRANSACTIONAL
 from tests.interop.delivery_commands import RELAY, TRANSACTIONAL_RELAY, build_command, find_warning, list_verdicts
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 MEMBERS = {
     "classic": [],

@@ -14,7 +14,7 @@ from tests.interop.delivery_commands import (
     write_orders,
 )
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 REJECTION = "rejected-batch@Produce#2"
 

@@ -13,7 +13,7 @@ from tests.interop.delivery_commands import (
     list_verdicts,
 )
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 REJECTION = "rejected-write@Produce#1"
 OUTBOX = build_command("outbox.py", "{work_dir}/outbox.db")

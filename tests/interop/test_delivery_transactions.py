@@ -10,7 +10,7 @@ from tests.interop.delivery_commands import (
     list_verdicts,
 )
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 CRASH = "crash=before@EndTxn#1"
 SERVICE = build_command("transactional_service.py")

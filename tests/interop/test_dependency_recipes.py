@@ -16,7 +16,7 @@ from tests.programs import require_program
 from tests.unit.docs.console import PATH
 from tests.unit.docs.pages import find_files
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 GUIDE_FILES = find_files((ROOT / "docs/guides/testing/databases.md").read_text("utf-8"))
 LISTED_OUTCOME = re.compile(r"^(\w+)(?: \(allowed\))?  +.+  \S+@", re.MULTILINE)

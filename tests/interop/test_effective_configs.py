@@ -13,8 +13,6 @@ from tests.releases import NEWEST_RELEASE
 
 from .java_programs import run_java
 
-pytestmark = pytest.mark.extended
-
 CLIENT = "listener.name.client."
 SECURITY = "org.apache.kafka.common.security"
 HANDLER = f"{SECURITY}.authenticator.SaslServerCallbackHandler"

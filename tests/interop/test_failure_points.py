@@ -13,7 +13,6 @@ import signal
 import subprocess
 from pathlib import Path
 
-import pytest
 import trio
 
 from kafkaproto.protocol.addresses import Address
@@ -28,8 +27,6 @@ from tests.unit.command.every_fault_runs import EVERY_FAULT
 from .feature_requests import RANGES_4_4, register
 from .real_kafka import wait_until
 from .real_quorum import RealQuorum
-
-pytestmark = pytest.mark.interop
 
 REAL_KAFKA = str(EVERY_FAULT.with_name("real-kafka"))
 # every-fault replaces the placeholders in braces in a tool's arguments.

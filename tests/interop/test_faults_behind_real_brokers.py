@@ -3,7 +3,6 @@
 import json
 from typing import NamedTuple
 
-import pytest
 from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
@@ -12,7 +11,6 @@ from tests.releases import NEWEST
 from tests.unit.broker_role.requests import send
 from tests.unit.faults import forwarding_outcomes
 
-pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
 TIMED_OUT_EDIT = json.dumps({"topics": {"errorCode": ErrorCode.REQUEST_TIMED_OUT}})
 

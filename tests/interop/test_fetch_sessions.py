@@ -12,7 +12,7 @@ from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command, list
 from tests.interop.proxy_clients import TIMEOUT_S, build_settings, consume, list_requests, produce
 from tests.releases import NEWEST
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 SLOTS = "max.incremental.fetch.session.cache.slots"
 JAVA_SERVICE = Path(__file__).with_name("delivery_programs") / "BillingService.java"

@@ -16,7 +16,7 @@ from tests.unit.command.every_fault_runs import EVERY_FAULT, run_every_fault
 from tests.unit.docs.console import PATH
 from tests.unit.docs.pages import find_files
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 SERVICE = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))["billing.py"]
 ARGUMENTS = "--real-brokers 1 --service --broker-listen 127.0.0.1:9092 --input-topic orders -- python billing.py"

@@ -18,6 +18,9 @@ from tests.releases import NEWEST
 
 from .java_programs import run_java
 
+pytestmark = pytest.mark.core
+
+
 SIZE_PREFIX_DIGITS = 2 * LENGTH_BYTES
 # Lower bounds that keep the tests from passing on an incomplete export.
 MIN_VALID_VECTORS = 6000

@@ -14,7 +14,7 @@ from tests.paths import ROOT
 from tests.unit.command.every_fault_runs import EVERY_FAULT, run_every_fault
 from tests.unit.docs.pages import find_files
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = [pytest.mark.core, pytest.mark.usefixtures("newest_kafka")]
 
 PAGE = (ROOT / "docs/guides/testing/delivery.md").read_text("utf-8")
 LOSSY_SERVICE = find_files(PAGE)["billing.py"]

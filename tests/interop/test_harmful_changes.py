@@ -1,7 +1,5 @@
 """Our tools reject a harmful change on real Kafka, and make the correct one beside it."""
 
-import pytest
-
 from kafkaproto.client import ConfigResourceType, Resource
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.uuids import uuid_to_text
@@ -10,8 +8,6 @@ from tests.unit.tools.command_lines import run_line
 
 from .real_kafka import RealBroker, add_stale_registration, wait_until
 from .real_quorum import RealQuorum
-
-pytestmark = pytest.mark.extended
 
 MIN_ISR = "min.insync.replicas"
 FETCH_COMPLETED_AFTER_MS = 1000

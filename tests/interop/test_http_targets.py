@@ -13,7 +13,7 @@ from tests.clients.installation import DRIVERS_DIRECTORY
 from tests.interop.delivery_commands import SERVICE_FLAGS, SERVICE_OPTIONS, build_command, list_verdicts
 from tests.unit.command.every_fault_runs import run_every_fault
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 ORDERS = DRIVERS_DIRECTORY / "services" / "orders.jsonl"
 RESET = """

@@ -20,8 +20,6 @@ from tests.interop.release_jars import require_release
 from tests.paths import ROOT
 from tests.releases import NEWEST
 
-pytestmark = pytest.mark.interop
-
 SCHEMAS = ROOT / "schemas"
 # The first line of the importer's report, which counts what it finds in the release's jars.
 SUMMARY_OF_NEWEST = "Kafka 4.4.0: 286 definitions, 95 API keys"

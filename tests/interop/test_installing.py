@@ -56,7 +56,7 @@ def environment(tmp_path: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize(
     "command",
-    [DOCUMENTED_INSTALL, PURE_SDIST_INSTALL, SERVE_INSTALL],
+    [pytest.param(DOCUMENTED_INSTALL, marks=pytest.mark.core), PURE_SDIST_INSTALL, SERVE_INSTALL],
     ids=["documented", "sdist without C", "packages of make serve"],
 )
 def test_examples_run_in_a_fresh_installation(command: str, environment: dict[str, str], tmp_path: Path) -> None:

@@ -11,7 +11,7 @@ from tests.clients.relay_defects import INSTANCE_DEFECTS, PLAIN, TRANSACTIONAL, 
 from tests.interop.default_cases import spy_on_selection
 from tests.interop.delivery_commands import RETRIED_WRITE, SERVICE_OPTIONS, build_command, find_warning
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 HANDOVER = name_case("handover")
 TAKEOVER = name_case("takeover")

@@ -24,6 +24,9 @@ from tests.releases import NEWEST, RELEASES_SINCE_4_0
 from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration
 from .real_quorum import RealQuorum
 
+pytestmark = pytest.mark.quick
+
+
 if TYPE_CHECKING:
     from .conftest import RealCluster
 

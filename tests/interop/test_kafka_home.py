@@ -23,8 +23,6 @@ from tests.releases import NEWEST, NEWEST_RELEASE
 from tests.unit.tools.command_lines import run_line
 from tests.written_log import write_log
 
-pytestmark = pytest.mark.interop
-
 CANARY = "canary-7b1f"
 """A secret value that must not appear in any output."""
 CONTROLLER_PROPERTIES = "process.roles=controller\nlisteners=CONTROLLER://127.0.0.1:22120\n"

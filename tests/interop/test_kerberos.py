@@ -108,8 +108,15 @@ def operator(realm, cluster, tmp_path):
     return Operator(realm, cluster, tmp_path)
 
 
-@pytest.mark.parametrize("role", ["controller", "broker"])
-@pytest.mark.parametrize("source", ["keytab", "ticket cache"])
+@pytest.mark.parametrize(
+    ("source", "role"),
+    [
+        pytest.param("keytab", "controller", marks=pytest.mark.core),
+        ("keytab", "broker"),
+        ("ticket cache", "controller"),
+        ("ticket cache", "broker"),
+    ],
+)
 def test_tools_and_planner_authenticate_like_kafka(realm, cluster, operator, role, source):
     if role == "broker":
         operator.bootstrap = ["--bootstrap-server", f"localhost:{cluster.broker.port}"]

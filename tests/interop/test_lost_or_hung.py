@@ -10,7 +10,7 @@ from tests.clients.installation import DRIVERS_DIRECTORY, install_python_package
 from tests.interop.delivery_commands import SERVICE_OPTIONS, list_verdicts, write_orders
 from tests.programs import require_program
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 LOST_RESPONSE = "drop=after@Produce#1"
 STALL_TIMEOUT_S = 8

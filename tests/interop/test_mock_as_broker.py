@@ -10,12 +10,17 @@ import sys
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.testing.plugin import MakeMockController, StartRealNode
 from tests.releases import NEWEST
 
 from .broker_clients import BrokerClients, collect_log_warnings
 from .real_kafka import wait_until
+
+pytestmark = pytest.mark.core
+
 
 PROGRAM = Path(__file__).with_name("open_clients.py")
 """A confluent-kafka program that produces and consumes each of `PROGRAM_VALUES` in turn, and then prints them."""

@@ -21,6 +21,9 @@ from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.releases import NEWEST
 
+pytestmark = pytest.mark.quick
+
+
 ACTIVE_ID = 3000
 """The id that a mock has by default."""
 STALE_ID = 9990
@@ -224,7 +227,7 @@ def test_vanilla_4_2_does_not_support_unregister_controller(
     ("version", "exception"),
     [
         # Up to 4.0 the client sends `unregister` to brokers only.
-        ("4.0.2", "UnsupportedEndpointTypeException"),
+        pytest.param("4.0.2", "UnsupportedEndpointTypeException", marks=pytest.mark.core),
         ("4.1.2", "BrokerIdNotRegisteredException"),
         ("4.2.1", "BrokerIdNotRegisteredException"),
         ("4.3.1", "BrokerIdNotRegisteredException"),

@@ -17,19 +17,17 @@ from tests.programs import require_program
 from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
-pytestmark = pytest.mark.interop
-
 
 @pytest.mark.parametrize(
     ("page", "programs"),
     [
         ("guides/testing/real-brokers", "mvn curl jq"),
         ("guides/testing/java", "mvn"),
-        ("guides/testing/go", "go"),
+        pytest.param("guides/testing/go", "go", marks=pytest.mark.core),
         ("guides/libraries/fixtures", "go"),
         ("dev/codec-tests", "go"),
-        ("guides/testing/nodejs", "node"),
-        ("reference/control", "curl"),
+        pytest.param("guides/testing/nodejs", "node", marks=pytest.mark.core),
+        pytest.param("reference/control", "curl", marks=pytest.mark.core),
         ("reference/client-fault-results", "mvn"),
     ],
 )

@@ -1,9 +1,13 @@
 """Apache Kafka's own ``kafka-cluster`` gets the success and the three rejections of README.md."""
 
+import pytest
+
 from tests.paths import ROOT
 from tests.releases import NEWEST
 from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
+
+pytestmark = pytest.mark.core
 
 
 def test_readme_examples_print_what_they_show_with_real_kafka(kafka_tools, tmp_path):

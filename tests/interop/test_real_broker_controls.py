@@ -35,7 +35,6 @@ from mockcontroller.real_kafka.quorum_member import send_request
 from tests.releases import NEWEST
 from tests.unit.control.harness import ControlPortClient, control_port
 
-pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
 TWO_BROKERS = {"real_brokers": 2, "topic": "orders:1:2", "broker_session_timeout_ms": 6000}
 SLOTS = "max.incremental.fetch.session.cache.slots"

@@ -22,7 +22,6 @@ from tests.browser import wait_for_text
 from tests.releases import NEWEST
 from tests.unit.control.harness import ControlPortClient, control_port
 
-pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
 SHORT_SESSION = {"broker_session_timeout_ms": 4000}
 

@@ -19,7 +19,6 @@ from tests.releases import NEWEST
 from tests.unit.docs.console import Session
 from tests.unit.docs.pages import Reader
 
-pytestmark = pytest.mark.interop
 TIMEOUT_S = 60
 SECURITY = {
     "plaintext": {},

@@ -6,7 +6,7 @@ from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
 from tests.interop.delivery_commands import RELAY_ARGUMENTS, build_command
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 
 def judge(version, **options):

@@ -12,7 +12,7 @@ from mockcontroller import every_fault
 from tests.clients.relay_defects import DEFECTS, MODES, SPEEDS
 from tests.interop.default_cases import spy_on_selection
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka"), pytest.mark.timeout(600)]
+pytestmark = [pytest.mark.usefixtures("newest_kafka"), pytest.mark.timeout(600)]
 
 
 @pytest.fixture

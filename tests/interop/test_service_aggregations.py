@@ -6,7 +6,7 @@ from everyfault.cases.errors import BaselineFailedError
 from mockcontroller import every_fault
 from tests.interop.delivery_commands import RETRIED_WRITE, SERVICE_OPTIONS, build_command, find_warning, list_verdicts
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 STORING = build_command("storing_service.py", "{work_dir}/rows")
 OPTIONS = {**SERVICE_OPTIONS, "keys": 4, "compare": "last"}

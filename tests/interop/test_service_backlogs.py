@@ -18,7 +18,7 @@ from tests.interop.delivery_commands import (
 )
 from tests.property.delivery.binary_formats import Avro
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 CASE = "backlog@Input#21"
 STALL_TIMEOUT_S = 20

@@ -12,7 +12,7 @@ from tests.interop.delivery_commands import (
     write_orders,
 )
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 CRASH_AT_INVOICE = "crash=before@Produce#2"
 

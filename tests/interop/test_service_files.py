@@ -14,7 +14,7 @@ from tests.interop.delivery_commands import (
 )
 from tests.unit.command.every_fault_runs import run_every_fault
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 CRASH = "crash=after@OffsetCommit#1"
 LOG_DIRECTORIES = """

@@ -5,7 +5,7 @@ import pytest
 from mockcontroller import every_fault
 from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 SHUTDOWN = build_command("shutdown_service.py")
 SIGTERM = "sigterm@Produce#1"

@@ -17,7 +17,7 @@ from tests.interop.delivery_commands import (
 )
 from tests.unit.command.every_fault_runs import run_every_fault
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 BILLING = build_command("billing_service.py")
 FROM_LATEST = [*BILLING, "--consumer=auto.offset.reset=latest"]

@@ -15,7 +15,7 @@ from tests.clients.relay_defects import PLAIN, SITUATION_DEFECTS, STALL_TIMEOUT_
 from tests.interop.default_cases import spy_on_selection
 from tests.interop.delivery_commands import RETRIED_WRITE, SERVICE_OPTIONS, build_command, list_risks, list_verdicts
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 SITUATIONS = ("resume", "expired-offset", "gaps", "bad-record", "no-offset")
 DECODER = build_command("decoding_service.py")

@@ -7,7 +7,7 @@ from mockcontroller.real_kafka.process import reserve_port
 from tests.clients.installation import DRIVERS_DIRECTORY
 from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command, list_verdicts
 
-pytestmark = [pytest.mark.interop, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 SERVICES = DRIVERS_DIRECTORY / "services"
 

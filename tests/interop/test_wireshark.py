@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from pathlib import Path
 from xml.etree import ElementTree
 
+import pytest
+
 import kafkaproto
 from kafkaproto import Message
 from kafkaproto.captures.pcap_writer import CaptureWriter
@@ -131,6 +133,7 @@ def test_removed_versions_are_read_and_labelled(tmp_path):
     assert "Produce v0 request (removed in Kafka 4.0)" in lines[0]
 
 
+@pytest.mark.core
 def test_documented_tshark_commands_work(tmp_path: Path) -> None:
     write_tshark_inputs(tmp_path, load_capture("programs.pcap"))
     _, _, page = (ROOT / "docs/guides/libraries/traffic.md").read_text("utf-8").partition("## In Wireshark")

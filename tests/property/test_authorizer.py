@@ -12,6 +12,9 @@ from kafkaproto.kraft.metadata.acls import Acl
 from mockcontroller.security import Requester, StandardAuthorizer
 from tests.property.random_acls import Question, random_acl, random_question, replay_acls
 
+pytestmark = [pytest.mark.pure, pytest.mark.sanitized]
+
+
 SUPER_USERS = frozenset({"User:b", "Group:a"})
 
 

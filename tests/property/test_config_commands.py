@@ -22,7 +22,7 @@ from mockcontroller import running
 from tests.plan_texts import is_command
 
 # Each command starts a process.
-pytestmark = pytest.mark.extended
+pytestmark = [pytest.mark.pure, pytest.mark.sanitized, pytest.mark.extended]
 
 ROUNDS = int(os.environ.get("KAFKAPROTO_COMMAND_ROUNDS", "2"))
 FRAGMENTS = (*"a1 ,='\"\\$`;&|<>*?#!~%(){}-é😀", "{}", "$(echo x)", ",log.retention.ms=1", "--help", "\\n")

@@ -5,11 +5,15 @@ from __future__ import annotations
 import random
 
 import javaproperties
+import pytest
 
 from kafkaproto.common.properties import EscapeError, entries
 from tests.seeding import SEED
 
 from .random_messages import ROUNDS
+
+pytestmark = pytest.mark.debian
+
 
 ALPHABET = (
     "abu0é"  # text, which can also form Unicode escapes

@@ -4,12 +4,17 @@ import html
 import random
 from collections import Counter
 
+import pytest
+
 from kafkaupgrade.inspection.client_evidence import log_blocks
 from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
 from tests.unit.kafkaupgrade.inspection.client_evidence.layouts import LAYOUTS, SPLITTERS, dump, indent, split
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_error, build_line, build_message, read
 
 from .random_messages import ROUNDS
+
+pytestmark = [pytest.mark.pure, pytest.mark.sanitized]
+
 
 FILES = 500 * ROUNDS
 REJECTED = [(0, 2), (1, 3), (8, 1), (2, 0)]

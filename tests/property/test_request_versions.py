@@ -14,6 +14,9 @@ from kafkaproto.schema.model import MessageKind
 from tests.property.random_messages import BUNDLED, PAIRS, ROUNDS, random_message
 from tests.unit.client.scripted import BROKER_APIS, CLOSE, Network, ScriptedNode, build_cluster_response
 
+pytestmark = [pytest.mark.pure, pytest.mark.sanitized]
+
+
 REQUESTS = sorted({name for name, _ in PAIRS if BUNDLED.schema(name).kind is MessageKind.REQUEST})
 BROKER_ID = 1
 CASES_PER_VERSION = 10 * ROUNDS

@@ -34,6 +34,9 @@ from tests.unit.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
 
 from .random_messages import BUNDLED, ROUNDS, random_damage, random_message
 
+pytestmark = pytest.mark.debian
+
+
 KEY_PASSWORD = "key-pass"
 """The password of the private keys in the sample key stores."""
 RECORD_BATCH_MAGIC = 2

@@ -14,6 +14,9 @@ import pytest
 from scripts.native.compiling import CannotBuildError, compile_native
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.extended
+
+
 _HEADER = "#define ANSWER 41"
 _SOURCE = """
 #include <Python.h>

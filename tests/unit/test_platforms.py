@@ -41,6 +41,7 @@ REVIEWED_CALLS = {
 
 
 @pytest.mark.parametrize("platform", ["win32", "darwin"])
+@pytest.mark.extended
 def test_the_code_type_checks(platform: str) -> None:
     # A cache for each platform, so that the cache of `make lint` stays valid.
     options = ["--platform", platform, "--cache-dir", f".mypy_cache/{platform}"]

@@ -22,6 +22,9 @@ from mockcontroller.security.principal_mapping import PrincipalRules
 from tests.growth import grows_in_proportion
 from tests.unit.source_files import SOURCES
 
+pytestmark = pytest.mark.debian
+
+
 POSSESSIVE_END = r"\)\s*(?:[*+?]|\{[\d,]+\})\+"
 TOKEN = re.compile(rf"\\.|\[\^?\]?(?:\\.|[^\]\\])*\]|(?P<start>\((?:\?>)?)|(?P<end>{POSSESSIVE_END}|\))", re.DOTALL)
 """An escape or a character class, in which parentheses are text, or else the start or the end of a group."""

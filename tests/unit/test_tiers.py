@@ -1,48 +1,40 @@
-"""Tests the division into quick, core and extended tests."""
+"""Directories and markers decide which target runs a test."""
 
 import pytest
 
 from tests import tiers
+from tests.paths import ROOT
 
 pytest_plugins = ["pytester"]
 
-SOAK_TESTS = """
-def test_core(): pass
-def test_slow(): pass
-"""
-UNIT_TESTS = """
-import pytest
-
-def test_quick(): pass
-
-@pytest.mark.extended
-def test_marked(): pass
-"""
-
-
-@pytest.fixture
-def run_tier(pytester, monkeypatch):
-    """A function that runs a small tree of tests with a marker expression."""
-    monkeypatch.setattr(tiers, "_CORE_PREFIXES", ("tests/soak/test_a.py::test_core",))
-    pytester.makepyfile(**{"tests/soak/test_a": SOAK_TESTS, "tests/unit/test_b": UNIT_TESTS})
-    return lambda expression: pytester.inline_run("-m", expression, plugins=[tiers])
+FILES = {
+    "tests/a/soak/test_a": "def test_slow(): pass\n@pytest.mark.core\ndef test_core(): pass",
+    "tests/a/interop/test_b": "pytestmark = pytest.mark.quick\ndef test_excepted(): pass\n"
+    "@pytest.mark.extended\ndef test_not_excepted(): pass",
+    "tests/a/test_c": "def test_quick(): pass\n@pytest.mark.extended\ndef test_marked(): pass",
+    "tests/a/user_files/test_d": "def test_parser(): pass",
+}
 
 
 @pytest.mark.parametrize(
     ("expression", "names"),
     [
-        (tiers.QUICK_EXPRESSION, ["test_quick"]),
-        (tiers.CORE_EXPRESSION, ["test_core"]),
-        ("extended", ["test_core", "test_marked", "test_slow"]),
+        ("not extended", ["test_excepted", "test_parser", "test_quick"]),
+        ("extended", ["test_core", "test_marked", "test_not_excepted", "test_slow"]),
+        ("core", ["test_core"]),
+        ("debian and not extended", ["test_parser"]),
     ],
 )
-def test_each_test_is_quick_or_extended(run_tier, expression, names):
-    passes, _, _ = run_tier(expression).listoutcomes()
+def test_each_test_is_quick_or_extended(pytester, expression, names):
+    pytester.makepyfile(**{name: f"import pytest\n{text}" for name, text in FILES.items()})
+    pytester.makeini("[pytest]\nmarkers =\n extended\n quick\n core\n debian")
+
+    passes, _, _ = pytester.inline_run("-m", expression, plugins=[tiers]).listoutcomes()
 
     assert sorted(report.head_line for report in passes) == names
 
 
-def test_core_fails_if_one_of_its_tests_is_missing(run_tier, monkeypatch):
-    monkeypatch.setattr(tiers, "_CORE_PREFIXES", ("tests/soak/test_a.py::test_core", "tests/soak/test_renamed.py"))
+def test_each_directory_with_markers_exists():
+    paths = [path.as_posix() for path in (ROOT / "tests").rglob("test_*.py")]
 
-    assert run_tier(tiers.CORE_EXPRESSION).ret == pytest.ExitCode.USAGE_ERROR
+    assert [name for name in tiers.MARKERS_BY_DIRECTORY if not any(f"/{name}/" in path for path in paths)] == []

@@ -14,6 +14,9 @@ from tests.paths import ROOT
 from tests.programs import require_program
 from tests.unit.source_files import SOURCES
 
+pytestmark = pytest.mark.extended
+
+
 PYRIGHT = "pyright@1.1.414"
 SEARCH_PATH = [str(ROOT), str(ROOT / "server")]
 ERROR_MARK = "# error"
@@ -112,6 +115,7 @@ def test_mypy_reports_exactly_the_marked_lines(programs, tmp_path):
     assert errors == list_marked_lines(programs), result.stdout + result.stderr
 
 
+@pytest.mark.core
 def test_pyright_reports_exactly_the_marked_lines(programs, tmp_path):
     require_program("npm")
     install = ["npm", "install", "--prefix", tmp_path, "--no-audit", "--no-fund", "--loglevel", "error", PYRIGHT]

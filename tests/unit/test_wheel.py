@@ -19,6 +19,9 @@ from kafkaproto.fixtures.files import build_batch_file
 from scripts.metadata_hook import IndexHook
 from tests.paths import ROOT
 
+pytestmark = pytest.mark.extended
+
+
 _URL = "https://example.com/kafkaproto"
 _EXTERNAL_LINKS = set(re.findall(r"\]\((https://.*?)\)", (ROOT / "README.md").read_text("utf-8")))
 _DEFINITION_COUNT = 286

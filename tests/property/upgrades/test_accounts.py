@@ -10,6 +10,9 @@ import pytest
 from tests.property.upgrades.account_property import Mishap, generate_small_cluster, verify_accounts
 from tests.property.upgrades.runner import list_cluster_numbers, verify_clusters
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 MISHAPS = list(Mishap)
 
 

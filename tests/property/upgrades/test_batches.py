@@ -5,6 +5,8 @@ import pytest
 from tests.property.upgrades.batch_property import generate_racked_cluster, verify_batches
 from tests.property.upgrades.runner import list_cluster_numbers, verify_clusters
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
 
 @pytest.mark.parametrize("number", list_cluster_numbers(default_count=2))
 def test_batch_shares_no_partition_and_follows_only_verified_nodes(number, seed):

@@ -13,6 +13,8 @@ from tests.property.upgrades.simulation import run_virtually
 from tests.property.upgrades.specs import ClusterSpec, Condition, NodeSpec
 from tests.property.upgrades.startup import simulate
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
 
 def describe_cluster_with_a_stopped_broker(**options):
     nodes = (NodeSpec(1, "4.4", "broker,controller"), NodeSpec(100, "4.0", "broker", Condition.DOWN))

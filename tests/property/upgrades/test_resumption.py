@@ -16,6 +16,9 @@ from tests.property.upgrades.resumption_property import (
 )
 from tests.property.upgrades.runner import REQUESTED_CLUSTERS, list_cluster_numbers, verify_clusters
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 SCENARIOS = list(Scenario)
 SAMPLE_SIZE = None if REQUESTED_CLUSTERS else 2
 

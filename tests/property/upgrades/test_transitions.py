@@ -23,6 +23,9 @@ from kafkaupgrade.rollout.state.transitions import TRANSITIONS
 from tests.compatibility.modelled_rollouts import ROLLOUTS, LoggedCluster, Rollout
 from tests.unit.kafkaupgrade.clusters import build_cluster, stop, with_topic_configs
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 ROWS = [(stage, trigger) for stage, triggers in TRANSITIONS.items() for trigger in triggers]
 RESTART_ALL = Goal(restart_all=True)
 HEALTHY = Rollout(build_cluster("4.1"))

@@ -9,8 +9,6 @@ from kafkaproto.captures.dumps import read_dump
 from tests.programs import require_program
 from tests.unit.captures.dump_samples import REQUEST
 
-pytestmark = pytest.mark.process
-
 MESSAGES = [
     REQUEST[-5:],
     REQUEST[:8],

@@ -15,6 +15,9 @@ from kafkaproto.captures.packets import payload_of
 from kafkaproto.layout.text import text_in
 from tests.unit.captures.dump_samples import DUMPS, REQUEST, RESPONSE
 
+pytestmark = pytest.mark.debian
+
+
 ALL_DUMPS = sorted(DUMPS.glob("*.txt"))
 PACKET_DUMPS = [path for path in ALL_DUMPS if path.stem.startswith(("tcpdump", "tshark", "wireshark"))]
 FILE_DUMPS = [path for path in ALL_DUMPS if path not in PACKET_DUMPS]

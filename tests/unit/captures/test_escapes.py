@@ -7,6 +7,8 @@ import pytest
 from kafkaproto.captures.dump_errors import DumpError
 from kafkaproto.captures.dumps import read_dump
 
+pytestmark = pytest.mark.debian
+
 
 @pytest.mark.parametrize(
     ("text", "expected"),

@@ -16,6 +16,9 @@ from kafkaproto.client import (
 )
 from mockcontroller import every_fault
 
+pytestmark = pytest.mark.extended
+
+
 ACL = AclBinding(AclResourceType.TOPIC, "orders", "User:alice", AclOperation.READ)
 EXISTING_TOPIC = "old"
 MISSING_TOPIC = "none"

@@ -8,6 +8,9 @@ from kafkaproto.client import ClientConfig, ConfigError
 from kafkaproto.tools.runner import read_config
 from tests.oauth_provider import ASSERTION, PACKAGE, write_properties
 
+pytestmark = pytest.mark.debian
+
+
 PLAIN = {"sasl.mechanism": "PLAIN"}
 LOGIN_MODULE = "org.apache.kafka.common.security.plain.PlainLoginModule required"
 JAAS = "sasl.jaas.config"

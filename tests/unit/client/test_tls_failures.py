@@ -14,6 +14,9 @@ from kafkaproto.client.tls import raise_refusal, with_tls
 from tests.unit.client.scripted import SCHEMAS
 from tests.unit.client.scripted_cluster import LEADER, NO_DEADLINE
 
+pytestmark = pytest.mark.debian
+
+
 CANONICAL = Address("canonical.invalid", LEADER.port)
 LEADER_IP = "127.0.0.1"
 OTHER_IP = "127.0.0.2"

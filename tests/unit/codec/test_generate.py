@@ -23,7 +23,6 @@ def stub_generator_output(monkeypatch: pytest.MonkeyPatch, files: dict[str, str]
     monkeypatch.setattr(generate, "formatted", lambda sources: sources)
 
 
-@pytest.mark.process
 def test_checked_in_files_are_current(
     generated_files: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -32,7 +31,6 @@ def test_checked_in_files_are_current(
     assert capsys.readouterr() == ("", "")
 
 
-@pytest.mark.process
 def test_changed_file_is_named(
     generated_files: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -42,7 +40,6 @@ def test_changed_file_is_named(
     assert capsys.readouterr().err == f"drifted: kafkaproto/{path} (run `make generate`)\n"
 
 
-@pytest.mark.process
 def test_missing_and_stale_files_are_named(
     generated_files: dict[str, str], monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
@@ -54,7 +51,6 @@ def test_missing_and_stale_files_are_named(
     assert "kafkaproto/messages/new_request.py" in stderr
 
 
-@pytest.mark.process
 def test_generating_repairs_drift_and_keeps_handwritten_files(
     generated_files: dict[str, str], monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:

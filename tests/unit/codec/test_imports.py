@@ -24,7 +24,6 @@ SLOW_IMPORTS = (
 )
 
 
-@pytest.mark.process
 def test_importing_the_package_loads_no_submodule() -> None:
     loaded = list_loaded_modules("import kafkaproto")
     assert not loaded & set(SLOW_IMPORTS)
@@ -43,19 +42,16 @@ def test_importing_the_package_loads_no_submodule() -> None:
         "from kafkaproto.messages import FetchRequest; FetchRequest()",
     ],
 )
-@pytest.mark.process
 def test_classes_and_enums_need_no_slow_imports(code: str) -> None:
     assert not list_loaded_modules(code) & set(SLOW_IMPORTS)
 
 
-@pytest.mark.process
 def test_message_brings_only_its_own_module() -> None:
     loaded = list_loaded_modules("from kafkaproto.messages import UnregisterControllerRequest")
     generated = {name for name in loaded if name.startswith("kafkaproto.messages.")}
     assert generated == {"kafkaproto.messages.base", "kafkaproto.messages.unregister_controller_request"}
 
 
-@pytest.mark.process
 def test_secrets_module_is_loaded_only_by_repr() -> None:
     """``repr`` hides secrets without loading the config definitions (C8 in docs/dev/requirements.md)."""
     code = "from kafkaproto.messages import ConfigRecord\nrecord = ConfigRecord(name='my.own', value='x')"
@@ -65,7 +61,6 @@ def test_secrets_module_is_loaded_only_by_repr() -> None:
     assert not loaded & {"kafkaproto.config", "kafkaproto.explanation", *SLOW_IMPORTS}
 
 
-@pytest.mark.process
 def test_using_the_codec_loads_no_event_loop() -> None:
     loaded = list_loaded_modules(
         "import kafkaproto as k\n"
@@ -83,7 +78,6 @@ def test_using_the_codec_loads_no_event_loop() -> None:
         ("kafkaproto.messages.static_configs", OVERLAYS["static-configs"]),
     ],
 )
-@pytest.mark.process
 def test_star_import_provides_every_message_class(module, rows) -> None:
     """The program evaluates each class name of the bundled index, so a missing class raises NameError."""
     loaded = list_loaded_modules(f"from {module} import *\n{', '.join(rows)}")

@@ -7,6 +7,8 @@ import pytest
 from kafkaproto.common.properties import Entry, EscapeError, entries
 from tests.growth import grows_in_proportion
 
+pytestmark = pytest.mark.debian
+
 
 def test_entries_are_unescaped_and_keep_their_line_numbers() -> None:
     text = (

@@ -14,6 +14,9 @@ from kafkaproto.schema.parse import parse_message
 from kafkaproto.schema.text import load_object
 from tests.unit.codec.samples import Definition, build_definition, build_field, dump_definition
 
+pytestmark = pytest.mark.debian
+
+
 FILE = "message/Sample.json"
 TAG_0 = {"tag": 0, "taggedVersions": "0+"}
 

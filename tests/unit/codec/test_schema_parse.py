@@ -15,6 +15,9 @@ from kafkaproto.schema.text import without_comments
 from kafkaproto.schema.versions import NO_VERSIONS, Versions
 from tests.unit.codec.samples import Definition, build_definition, build_field, dump_definition
 
+pytestmark = pytest.mark.debian
+
+
 FILE = "message/Sample.json"
 DEFINITION_WITH_EVERY_KEY = """
 // Licensed to nobody.

@@ -25,6 +25,9 @@ from tests.unit.command.every_fault_runs import (
     run_every_fault,
 )
 
+pytestmark = pytest.mark.extended
+
+
 CLIENT_WITHOUT_RETRIES = """
 import sys
 from kafkaproto.client import ClientConfig

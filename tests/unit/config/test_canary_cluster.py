@@ -40,6 +40,9 @@ from kafkaupgrade.commands import kafka_upgrade
 from tests.unit.command.process import MockProcess, ProcessResult
 from tests.unit.tools.in_process import run
 
+pytestmark = pytest.mark.extended
+
+
 CANARY = "canary-7e55"
 CODEC = SchemaSet.bundled("static-configs")
 SECRET = "ssl.key.password"

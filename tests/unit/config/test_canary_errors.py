@@ -27,6 +27,9 @@ from tests.unit.config.canary import (
 )
 from tests.unit.config.canary_inputs import ENCODED_RECORD, build_alter_json
 
+pytestmark = pytest.mark.extended
+
+
 Capture = pytest.CaptureFixture[str]
 
 

@@ -72,6 +72,7 @@ def test_page_shows_registrations_brokers_and_topics(page):
     wait_for_text(page, "#topics tr", "orders 6 1 in sync")  # six partitions of one replica
 
 
+@pytest.mark.core
 def test_submitted_fault_rejects_one_request_whose_details_are_shown(page, cluster):
     submit_fault(page, "UnregisterController error=NOT_CONTROLLER")
     wait_for_text(page, "#faults tr", "UnregisterController")

@@ -14,6 +14,9 @@ import pytest
 from scripts.site.demo_picture import PICTURE, draw, select_excerpt
 from tests.terminals import ROWS, list_wide_prose, running_on_terminal
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
 TIMEOUT_S = 180
 

@@ -12,6 +12,8 @@ from tests.unit.tools.command_lines import run_line
 
 from .pages import find_files, read_manual
 
+pytestmark = pytest.mark.debian
+
 
 def test_guides_quoted_password_authenticates(make_mock_controller, monkeypatch, tmp_path):
     guide = (ROOT / "docs/guides/upgrades/connecting.md").read_text("utf-8")

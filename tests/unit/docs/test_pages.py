@@ -19,6 +19,9 @@ from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
 from .console import Session
 from .pages import Reader, find_files, has_examples, read_manual
 
+pytestmark = pytest.mark.extended
+
+
 TESTED_ELSEWHERE = {
     "docs/guides/installing.md": "interop/test_installing.py",
     "docs/guides/upgrades/connecting.md": "interop/test_upgrade_guide.py",
@@ -74,7 +77,10 @@ def replace_kafkas_tools(page: str) -> str:
 
 
 @pytest.mark.usefixtures("metadata_directory")
-@pytest.mark.parametrize("name", SELF_CONTAINED_PAGES)
+@pytest.mark.parametrize(
+    "name",
+    [pytest.param(name, marks=pytest.mark.core) if name == "README.md" else name for name in SELF_CONTAINED_PAGES],
+)
 def test_examples_print_what_the_page_shows(name: str, tmp_path: Path) -> None:
     page = (ROOT / name).read_text("utf-8").replace("/var/lib/kafka/", "")
     page = replace_kafkas_tools(page)

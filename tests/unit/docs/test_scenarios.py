@@ -11,6 +11,9 @@ from mockcontroller.options.scenario import list_scenarios
 from .console import Session
 from .pages import Reader
 
+pytestmark = pytest.mark.extended
+
+
 TRANSCRIPTS = Path(__file__).with_name("scenarios")
 """The commands and output for each scenario, in the form of the manual's examples."""
 

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+pytestmark = pytest.mark.extended
+
+
 pytest_plugins = ["pytester"]
 
 REQUEST_COUNT = 3

@@ -53,7 +53,6 @@ def test_an_older_release_adds_the_partitions_that_fit_and_logs_the_cause(caplog
     assert "needs more than 10000 records" in caplog.text
 
 
-@pytest.mark.process
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces a limit on the address space")
 @pytest.mark.parametrize(
     ("release", "error"), [("4.4", ErrorCode.POLICY_VIOLATION), ("4.3", ErrorCode.UNKNOWN_SERVER_ERROR)]

@@ -25,6 +25,9 @@ from tests.unit.listener.clients import CONTROLLER, PEER_NAME, Client, open_clie
 from tests.unit.listener.frames import build_requests, build_responses
 from tests.unit.listener.stand_ins import PrincipalRecorder
 
+pytestmark = pytest.mark.debian
+
+
 # An alert record of TLS 1.2 with two bytes: fatal, internal_error.
 INTERNAL_ERROR_ALERT = bytes.fromhex("15 03 03 00 02 02 50")
 

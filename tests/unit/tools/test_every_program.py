@@ -19,6 +19,9 @@ from mockcontroller import running
 from mockcontroller.command import main as mock_controller
 from mockcontroller.command import mock_broker, real_kafka
 
+pytestmark = pytest.mark.debian
+
+
 Capture = pytest.CaptureFixture[str]
 Main = Callable[[Sequence[str]], int]
 

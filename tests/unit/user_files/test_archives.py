@@ -58,7 +58,6 @@ def test_data_directory_is_found_at_any_depth_of_an_archive(data_directory, tmp_
         assert load_and_verify(archive) == CLUSTER_ID
 
 
-@pytest.mark.process
 def test_incremental_tar_keeps_files_with_different_access_times_together(data_directory, tmp_path):
     require_gnu_tar()
     os.utime(data_directory / "meta.properties", (1_700_000_000, 1_700_000_000))

@@ -10,6 +10,9 @@ from everyfault.command import main as every_fault
 from everyfault.report.redaction import Redactor
 from tests.unit.user_files.samples import DATA
 
+pytestmark = pytest.mark.debian
+
+
 # Prints a password and its arguments, sends ApiVersions v0, and fails if no response arrives.
 CLIENT_SCRIPT = """
 import socket, sys

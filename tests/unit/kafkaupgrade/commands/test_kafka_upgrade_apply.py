@@ -18,6 +18,9 @@ from kafkaupgrade import Event, EventKind
 from kafkaupgrade.commands.apply_output import EventPrinter
 from mockcontroller import running_cluster
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
 TIMEOUT_S = 60
 COMMAND = """

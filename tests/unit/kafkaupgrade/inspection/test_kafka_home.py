@@ -47,7 +47,6 @@ def read_error(options):
         (("4.4.0",), "--kafka-home . --release-version 4.4", "set JAVA_HOME to a JDK"),
     ],
 )
-@pytest.mark.process
 def test_unusable_home_is_an_error(tmp_path, jars, options, expected):
     (tmp_path / "libs").mkdir()
     for version in jars:

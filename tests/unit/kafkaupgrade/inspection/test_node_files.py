@@ -16,6 +16,9 @@ from kafkaproto.tools.runner import ToolError
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.node_files import NodeFile, read_node_files
 
+pytestmark = pytest.mark.debian
+
+
 SECRET = "hunter2"
 META_PROPERTIES = "#\n#Fri Dec 25 09:19:10 UTC 2026\nnode.id=0\nversion=1\ncluster.id=abc\n"
 FETCHERS = "num.replica.fetchers"

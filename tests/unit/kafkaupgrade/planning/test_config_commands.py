@@ -49,7 +49,6 @@ def run_in_shell(line):
         ("markdown", "a = 'b' \"$c\" \\n é,", "a = 'b' \"$c\" \\n é"),
     ],
 )
-@pytest.mark.process
 def test_printed_command_writes_only_the_corrected_value(mock, output_format, value, corrected):
     set_cluster_config(mock, REPORTERS, value)
     (command,) = [line for line in print_plan(mock, output_format).splitlines() if "--entity-default" in line]
@@ -97,7 +96,6 @@ def test_changes_that_the_tool_would_misread_get_no_command(changes):
         remedies.alter_configs(ALL_BROKERS, changes)
 
 
-@pytest.mark.process
 def test_command_for_many_topics_keeps_braces_in_a_value():
     command = remedies.alter_topics(["orders"], {"a": "{},{{}}"}, remedies.Connection())
 

@@ -15,6 +15,9 @@ from tests.property.upgrades.specs import ClusterSpec, NodeSpec, TopicSpec
 from tests.property.upgrades.startup import simulate
 from tests.unit.kafkaupgrade.rollout.serving_cluster import HIDDEN_LOG, QUICK, ServingCluster, virtually
 
+pytestmark = [pytest.mark.extended, pytest.mark.apply]
+
+
 CHANGE = "change=broker.rack"
 LOSS = "racks: its restart left a partition in fewer, which was announced or accepted."
 PAIRS = ((2, 3), (4, 5))

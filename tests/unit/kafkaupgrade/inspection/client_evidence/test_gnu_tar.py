@@ -10,8 +10,6 @@ from kafkaupgrade import read_client_evidence
 from tests.programs import require_gnu_tar
 from tests.unit.kafkaupgrade.inspection.client_evidence.logs import build_line, list_ids, list_unchecked_names
 
-pytestmark = pytest.mark.process
-
 
 @pytest.fixture(autouse=True)
 def enter_directory_with_logs(tmp_path, monkeypatch):

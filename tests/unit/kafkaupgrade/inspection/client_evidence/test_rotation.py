@@ -33,7 +33,6 @@ ACCEPTED = build_line("new", (0, 9))
         ("it's [a] $log.log", "it's [a] $log.log.1"),
     ],
 )
-@pytest.mark.process
 def test_a_sibling_is_named_but_not_read_and_the_printed_pattern_includes_it(tmp_path, name, sibling):
     (tmp_path / sibling).write_text(build_line())
 

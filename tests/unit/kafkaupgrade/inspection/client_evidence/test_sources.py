@@ -63,7 +63,6 @@ def test_each_part_of_a_compressed_file_is_read(tmp_path, compress):
     assert (list_ids(evidence), evidence.is_complete) == (["app", "second"], True)
 
 
-@pytest.mark.process
 def test_zstd_is_read_by_its_program_or_else_named(tmp_path, monkeypatch):
     data = bytes(cramjam.zstd.compress(LOG))
     if shutil.which("zstd"):
