@@ -21,8 +21,9 @@ KERBEROS := gssapi==1.12.0 decorator==5.3.2
 DEBIAN_PYTHON := /usr/bin/python3
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
-# The directories of the groups of tests that AREA names. Without it, this is empty, and pytest runs all groups.
-GROUPS   = $(addprefix tests/,$(AREA))
+# The groups of tests. Without AREA, pytest gets no path, and runs them all.
+AREAS   := $(filter-out bench support,$(patsubst tests/%/__init__.py,%,$(sort $(wildcard tests/*/__init__.py))))
+AREA_PATHS = $(foreach area,$(AREA),tests/$(or $(filter $(area),$(AREAS)),$(error AREA=$(area): expected one of $(AREAS))))
 NATIVE  := kafkaproto/backends/native/_native.abi3.so
 
 # Empty where no interpreter is new enough. Each is run, since a name on the path need not work.
@@ -103,7 +104,7 @@ serve: $(SERVE_READY) $(NATIVE) ## run the mock controller on 127.0.0.1:9093 wit
 
 # Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
 test: setup ## run the quick tests, with a fixed seed (AREA=mock runs one directory of tests/, and TESTS="paths or options" selects any tests)
-	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended" $(GROUPS))
+	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended" $(AREA_PATHS))
 
 # The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.
 kerberos: setup
@@ -127,7 +128,7 @@ test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argpar
 test-nightly: workflows sanitize test-pure test-extended upgrade-properties ## the second tier: workflows, sanitize, test-pure, test-extended, and the properties of upgrades on a new seed
 
 test-extended: kerberos ## run all tests that make test omits: real nodes, other languages and docs (AREA=mock runs one directory of tests/)
-	$(BIN)/pytest $(SHARED) -m extended $(GROUPS)
+	$(BIN)/pytest $(SHARED) -m extended $(AREA_PATHS)
 
 test-pure: setup ## run the tests of the codec without its C extension
 	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) -m pure
@@ -193,8 +194,8 @@ pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench
 	@$(call install_once,$(PLOTS),matplotlib==3.11.2)
 	PYTHONPATH=$(PLOTS) $(BIN)/python -m scripts.site.plots
 	$(BIN)/python -m scripts.site.demo_picture
-	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/unit/control/test_page.py tests/unit/failure_points/report/test_page.py \
-		tests/interop/test_guide_service.py::test_service_that_commits_first_loses_a_record
+	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/mock/control/test_page.py tests/everyfault/report/test_page.py \
+		tests/everyfault/interop/test_guide_service.py::test_service_that_commits_first_loses_a_record
 
 # Its own directory holds only the newest wheel, whose path is the only output.
 wheel: setup ## write a wheel for this machine, and print where it is

@@ -4,12 +4,10 @@ import gc
 import logging
 import os
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 from hypothesis import settings
-
-from tests import browser as _browser
-from tests.seeding import SEED
 
 # Collecting the tests creates millions of objects that stay. By default, they would be examined every 700 objects.
 gc.set_threshold(50_000)
@@ -19,16 +17,17 @@ settings.register_profile("untimed", deadline=None, derandomize="KAFKAPROTO_SEED
 settings.load_profile("untimed")
 
 # Helper modules assert too, and pytest explains a failed assertion only in modules that it rewrites.
-pytest.register_assert_rewrite("tests.differential", "tests.golden", "tests.interop", "tests.property", "tests.unit")
+_DIRECTORIES = Path(__file__).parent.glob("*/__init__.py")
+pytest.register_assert_rewrite(*(f"tests.{path.parent.name}" for path in _DIRECTORIES))
 
-pytest_plugins = ["tests.tiers"]
-
-browser = _browser.browser
+pytest_plugins = ["tests.support.browser", "tests.support.tiers"]
 
 
 @pytest.fixture
 def seed() -> int:
     """The seed of a randomized test. It is printed, so that a failure can be reproduced."""
+    from tests.support.seeding import SEED
+
     print(f"KAFKAPROTO_SEED={SEED}")
     return SEED
 
@@ -36,7 +35,7 @@ def seed() -> int:
 @pytest.fixture
 def provider(monkeypatch):
     """An OAuth provider."""
-    from tests.oauth_provider import serve_tokens
+    from tests.support.oauth_provider import serve_tokens
 
     monkeypatch.delenv("KAFKA_OPTS", raising=False)
     with serve_tokens() as server:

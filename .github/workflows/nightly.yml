@@ -31,11 +31,12 @@ jobs:
         include:
           - run: make workflows
           - run: make sanitize
-          - run: make test-extended PART=1/5
-          - run: make test-extended PART=2/5
-          - run: make test-extended PART=3/5
-          - run: make test-extended PART=4/5
-          - run: make test-extended PART=5/5
+          - run: make test-pure
+          - run: make test-extended AREA=interop
+          - run: make test-extended AREA=everyfault
+          - run: make test-extended AREA=upgrade
+          - run: make test-extended AREA=client
+          - run: make test-extended AREA="codec compatibility golden mock repository"
           - run: make long NAME=plan-test
           - run: make long NAME=replan-test
           - run: make long NAME=gate-test

@@ -1,7 +1,8 @@
 """Finds compressed data that this package can decompress, but Kafka cannot.
 
-Kafka reads only a subset of each format. The rules are measured on 4.4.0 in ``tests/differential/test_batches.py``.
-This module reads only the framing. It does not report damaged data, because decompression does.
+Kafka reads only a subset of each format. The rules are measured on 4.4.0 in
+``tests/interop/differential/test_batches.py``. This module reads only the framing. It does not report damaged data,
+because decompression does.
 
 Kafka cannot read these variants:
 

@@ -10,8 +10,8 @@ import sys
 from mockcontroller.real_kafka.process import reserve_port
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.clients.installation import DRIVERS_DIRECTORY
-from tests.interop.delivery_commands import SERVICE_OPTIONS, build_command
+from tests.everyfault.interop.delivery_commands import SERVICE_OPTIONS, build_command
+from tests.support.clients.installation import DRIVERS_DIRECTORY
 
 PART = "backlog"
 _FIXED_COUNT = 20

@@ -5,9 +5,9 @@ Memory must stay below a fixed limit. Time must grow about linearly, so its base
 
 import sys
 
-from tests.bench.explain_process import FULL_COUNT, MEMORY_LIMIT_MB, measure_explain
 from tests.bench.rows import Row
 from tests.bench.targets import Target
+from tests.support.codec.explain_process import FULL_COUNT, MEMORY_LIMIT_MB, measure_explain
 
 PART = "large-messages"
 _LIMIT = "the limit"

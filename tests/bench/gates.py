@@ -16,11 +16,11 @@ from kafkaupgrade.facts.gate_terms import NO_KEEP_RECORDS
 from tests.bench.rows import Row
 from tests.bench.server_process import start_mock
 from tests.bench.targets import Target
-from tests.large_cluster import LEADER_ID, write_cluster
-from tests.property.upgrades.gates import run_gate
-from tests.property.upgrades.simulation import run_virtually
-from tests.property.upgrades.specs import ClusterSpec, NodeSpec, TopicSpec
-from tests.property.upgrades.startup import simulate
+from tests.support.large_cluster import LEADER_ID, write_cluster
+from tests.upgrade.property.gates import run_gate
+from tests.upgrade.property.simulation import run_virtually
+from tests.upgrade.property.specs import ClusterSpec, NodeSpec, TopicSpec
+from tests.upgrade.property.startup import simulate
 
 PART = "gates"
 PARTITION_COUNT = 200_000

@@ -19,13 +19,14 @@ from kafkaproto.messages.metadata_response import MetadataResponsePartition, Met
 from kafkaproto.records import iter_batches, restamp
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.bench import loading, programs, tap, traffic
-from tests.bench.child_time import read_child_cpu_seconds
-from tests.bench.large_messages import build_metadata_response
+from tests.bench import loading, programs, tap
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 from tests.bench.timing import time_calls
-from tests.releases import NEWEST
+from tests.support.child_time import read_child_cpu_seconds
+from tests.support.codec import traffic
+from tests.support.codec.large_messages import build_metadata_response
+from tests.support.releases import NEWEST
 
 PART = "inspection"
 TARGETS = (

@@ -11,7 +11,7 @@ from pathlib import Path
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.binaries.java import find_java
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 _HERE = Path(__file__).parent
 _TIMEOUT_S = 300

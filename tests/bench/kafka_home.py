@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from tests.bench import outdated_cluster
-from tests.releases import NEWEST, NEWEST_RELEASE
+from tests.support.releases import NEWEST, NEWEST_RELEASE
 
 PARTITION_COUNTS = (20_000, 200_000)
 BROKER_COUNT = 100

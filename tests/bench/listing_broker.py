@@ -49,7 +49,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.schema.config_facts import config_facts
 from kafkaproto.schema.model import MessageKind
-from tests.unit.client.scripted import CLUSTER_ID, SCHEMAS, ScriptedNode, serve_over_tcp
+from tests.support.client.scripted import CLUSTER_ID, SCHEMAS, ScriptedNode, serve_over_tcp
 
 EXISTING = "existing"
 BROKER_ID = 1

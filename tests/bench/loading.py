@@ -29,11 +29,9 @@ from kafkaproto.messages.leader_change_message import Voter
 from kafkaproto.records.entries import control_batch, metadata_batch, read_entries
 from kafkaproto.records.log import read_log
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from tests.bench.log_history import (
-    generate_history,
-)
-from tests.large_cluster import CLUSTER_ID
-from tests.log_writer import LogWriter
+from tests.support.codec.log_history import generate_history
+from tests.support.large_cluster import CLUSTER_ID
+from tests.support.log_writer import LogWriter
 
 NODE_ID = 3000
 NOW_MS = 1_790_000_000_000

@@ -17,8 +17,8 @@ from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange
 from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import control_batch, metadata_batch
 from kafkaproto.records.state_files import MetaProperties, write_meta_properties
-from tests.large_cluster import CLUSTER_ID
-from tests.log_writer import LogWriter
+from tests.support.large_cluster import CLUSTER_ID
+from tests.support.log_writer import LogWriter
 
 TOPIC_PREFIX = "topic-"
 _VOTER_IDS = (3000, 3001, 3002)

@@ -24,7 +24,7 @@ from kafkaproto.records import decode_batch
 from kafkaproto.schema.directories import bundled_directory
 from tests.bench.cases import BATCH, Case
 from tests.bench.timing import Call
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 PEERS_DIRECTORY = ROOT / ".venv" / "bench-peers"
 PEERS = {"kio": "kio.serial", "kafka-python": "kafka.protocol", "aiokafka": "aiokafka.record"}

@@ -21,7 +21,7 @@ from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 PART = "real-brokers"
 VERSION = NEWEST

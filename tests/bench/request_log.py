@@ -14,7 +14,7 @@ from pathlib import Path
 
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_LOG
+from tests.support.upgrade.logs import RECORDED_LOG
 
 PART = "request-log"
 _LOG_BYTES = 10**9

@@ -14,13 +14,13 @@ from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
-from tests.releases import NEWEST_RELEASE
-from tests.upgrade.apply_process import ApplyProcess
-from tests.upgrade.cluster import Cluster
-from tests.upgrade.node import MIN_ISR, VERSIONS
-from tests.upgrade.planner import add_connection
-from tests.upgrade.rollouts import SEPARATE_ROLES
-from tests.upgrade.traffic import Traffic
+from tests.support.releases import NEWEST_RELEASE
+from tests.upgrade.real_clusters.apply_process import ApplyProcess
+from tests.upgrade.real_clusters.cluster import Cluster
+from tests.upgrade.real_clusters.node import MIN_ISR, VERSIONS
+from tests.upgrade.real_clusters.planner import add_connection
+from tests.upgrade.real_clusters.rollouts import SEPARATE_ROLES
+from tests.upgrade.real_clusters.traffic import Traffic
 
 PART = "apply"
 _OLD = "3.9"

@@ -10,11 +10,11 @@ from pathlib import Path
 
 from kafkaproto import messages
 from tests.bench import admin_requests, programs
-from tests.bench.child_time import read_child_cpu_seconds
 from tests.bench.rows import Row
 from tests.bench.server_process import start_mock
-from tests.large_cluster import build_registration, write_cluster
-from tests.unit.handlers.acl_requests import ANY_CODES
+from tests.mock.handlers.acl_requests import ANY_CODES
+from tests.support.child_time import read_child_cpu_seconds
+from tests.support.large_cluster import build_registration, write_cluster
 
 TINY_PARTITION_COUNT = 10
 SMALL_PARTITION_COUNT = 20_000

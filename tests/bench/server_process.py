@@ -14,7 +14,7 @@ from pathlib import Path
 
 from kafkaproto import messages
 from kafkaproto.protocol.addresses import Address
-from tests.unit.storage.client import Client
+from tests.support.mocks.blocking_client import Client
 
 MOCK_COMMAND = [sys.executable, "-m", "mockcontroller"]
 _RESPONSE_TIMEOUT_S = 300

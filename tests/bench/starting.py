@@ -9,8 +9,8 @@ import tempfile
 from collections.abc import Iterator
 from time import perf_counter
 
-from tests.bench.child_time import read_child_cpu_seconds
 from tests.bench.rows import Row
+from tests.support.child_time import read_child_cpu_seconds
 
 # Each decoded input is an empty message: zero for an int32, 1 for an empty compact array, and 0 for no tagged fields.
 _SCRIPTS = {

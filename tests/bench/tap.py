@@ -13,8 +13,8 @@ from typing import NamedTuple
 import kafkaproto
 from kafkaproto.messages import CreateTopicsRequest
 from kafkaproto.messages.create_topics_request import CreatableTopic
-from tests.bench import traffic
-from tests.bench.traffic import build_batch, build_produce_exchange
+from tests.support.codec import traffic
+from tests.support.codec.traffic import build_batch, build_produce_exchange
 
 _KAFKAPROTO = Path(sys.executable).with_name("kafkaproto")
 _BATCHES_TO_FILL_A_FETCH = 4000

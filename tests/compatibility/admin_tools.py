@@ -4,8 +4,8 @@ import re
 from pathlib import Path
 
 from mockcontroller import running_cluster
-from tests.closed_address import reserve_address
 from tests.compatibility.commands import CLUSTER_ID, Transcript
+from tests.support.closed_address import reserve_address
 
 # The cluster's voters are 3000 to 3002.
 RUNNING_VOTER = 3000

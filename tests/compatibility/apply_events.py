@@ -7,9 +7,9 @@ from pathlib import Path
 
 from kafkaupgrade import Interruption
 from tests.compatibility.commands import CLUSTER_ID, Transcript
-from tests.compatibility.modelled_rollouts import ROLLOUTS, open_cluster
 from tests.compatibility.upgrade_reports import UNSTABLE_KEYS, parse_report
-from tests.unit.control.harness import control_port
+from tests.support.mocks.control_port import control_port
+from tests.support.upgrade.modelled_rollouts import ROLLOUTS, open_cluster
 
 # The recording of kafka-upgrade has the content of a report.
 EVENT_PROSE = {

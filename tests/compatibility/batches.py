@@ -7,9 +7,9 @@ import pytest
 
 from kafkaupgrade import Goal, plan_upgrade
 from tests.compatibility.apply_events import index_events
-from tests.compatibility.modelled_rollouts import LoggedCluster, Rollout
 from tests.compatibility.upgrade_reports import render_assessment
-from tests.unit.kafkaupgrade.clusters import Topic, build_cluster, with_topics
+from tests.support.upgrade.clusters import Topic, build_cluster, with_topics
+from tests.support.upgrade.modelled_rollouts import LoggedCluster, Rollout
 
 
 def record_batches() -> dict[str, Any]:

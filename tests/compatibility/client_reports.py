@@ -7,7 +7,7 @@ from typing import Any
 from mockcontroller import running
 from tests.compatibility.commands import CLUSTER_ID, Transcript
 from tests.compatibility.upgrade_reports import UPGRADE_PROSE, record_report
-from tests.unit.kafkaupgrade.inspection.client_evidence.logs import RECORDED_CAPTURE, RECORDED_LOG, build_line
+from tests.support.upgrade.logs import RECORDED_CAPTURE, RECORDED_LOG, build_line
 
 
 def record_clients() -> dict[str, Any]:

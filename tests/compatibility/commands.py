@@ -7,8 +7,8 @@ from string import Template
 
 from tests.compatibility.recordings import mask, mask_text
 from tests.compatibility.surface import read_scripts
-from tests.paths import ROOT
-from tests.unit.tools import in_process
+from tests.support.commands import in_process
+from tests.support.paths import ROOT
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 FRAME = "00000012005e00000000000700026d65000000270600"

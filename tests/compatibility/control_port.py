@@ -8,7 +8,7 @@ from tests.compatibility.inspection_tools import EXPLANATION_PROSE
 from tests.compatibility.recordings import RANDOM_RECORD_FIELDS, mask
 from tests.compatibility.servers import send_request
 from tests.compatibility.upgrade_reports import UPGRADE_PROSE
-from tests.unit.control.harness import control_port
+from tests.support.mocks.control_port import control_port
 
 UNSTABLE_KEYS = (*UPGRADE_PROSE, *EXPLANATION_PROSE, *RANDOM_RECORD_FIELDS, "revision", "time", "duration_ms")
 OPTIONS = {

@@ -9,7 +9,7 @@ from everyfault.process.placeholders import OUTPUT_TOPIC
 from everyfault.report.coverage import Coverage
 from everyfault.report.results import Report
 from tests.compatibility.recordings import mask
-from tests.unit.failure_points.delivery.runs import build_attempt, build_baseline, build_case, build_entries, build_run
+from tests.everyfault.application.runs import build_attempt, build_baseline, build_case, build_entries, build_run
 
 DELIVERY_PROSE = ("timeline", "cause", "examples", "warnings")
 

@@ -8,7 +8,7 @@ from pathlib import Path
 from crc32c import crc32c
 
 from tests.compatibility.commands import FRAME, Transcript
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 EXPLANATION_PROSE = ("subject", "note", "reason")
 """The JSON keys with text for people, which may change between releases."""
@@ -25,7 +25,7 @@ def record_inspection_tools():
     segment = Path("00000000000000000000.log")
     segment.write_bytes(extract_segment())
     shutil.copy(ROOT / "tests/golden/captures/ethernet.pcap.gz", "capture.pcap.gz")
-    shutil.copy(ROOT / "tests/unit/user_files/data/kafka-3.9.pcap", "exchanges.pcap")
+    shutil.copy(ROOT / "tests/support/user_files/data/kafka-3.9.pcap", "exchanges.pcap")
     transcript = Transcript()
     record_json_output(transcript, segment)
     record_text_output(transcript, segment)

@@ -8,9 +8,9 @@ import tempfile
 from pathlib import Path
 
 from tests.compatibility.record import format_recording
-from tests.property.upgrades.simulation import run_virtually
-from tests.unit.kafkaupgrade.rollout.serving_cluster import FIRST, QUICK
-from tests.unit.kafkaupgrade.rollout.trimmed_cluster import LED, LOSS, LOST, serve_logs, trim_at_start
+from tests.upgrade.property.simulation import run_virtually
+from tests.upgrade.rollout.serving_cluster import FIRST, QUICK
+from tests.upgrade.rollout.trimmed_cluster import LED, LOSS, LOST, serve_logs, trim_at_start
 
 # A stored loss expires by the wall clock.
 _UNLIMITED_RETENTION = {"retention.ms": "-1"}

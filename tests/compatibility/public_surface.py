@@ -15,7 +15,7 @@ from tests.compatibility.surface import (
     list_instance_attributes,
     list_parameters,
 )
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 
 def list_definitions(public_paths: list[str]) -> dict[str, Members]:

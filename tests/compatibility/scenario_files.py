@@ -4,7 +4,7 @@ from pathlib import Path
 
 from mockcontroller.options.scenario import read_scenario
 from tests.compatibility.recordings import RANDOM_RECORD_FIELDS, mask
-from tests.unit.control.harness import control_port
+from tests.support.mocks.control_port import control_port
 
 SCENARIOS = Path(__file__).with_name("data") / "scenarios"
 

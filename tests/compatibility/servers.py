@@ -10,7 +10,7 @@ from pathlib import Path
 
 from tests.compatibility.commands import CLUSTER_ID, FRAME, split_command
 from tests.compatibility.recordings import mask
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 TIMEOUT_S = 60
 UNSTABLE_KEYS = ("time", "broker_epoch", "ca_file", "client_properties")

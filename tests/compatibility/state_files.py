@@ -2,8 +2,8 @@
 
 import tempfile
 
-from tests.compatibility.modelled_rollouts import ROLLOUTS, open_cluster
 from tests.compatibility.record import format_recording
+from tests.support.upgrade.modelled_rollouts import ROLLOUTS, open_cluster
 
 
 def list_stages(rollout):

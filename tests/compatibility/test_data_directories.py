@@ -9,8 +9,8 @@ from pathlib import Path
 import pytest
 
 from mockcontroller import running
-from tests.archives import extract_archive
 from tests.compatibility.data_directories import VARIANTS, dump_records
+from tests.support.archives import extract_archive
 
 DATA = Path(__file__).with_name("data")
 RELEASES = sorted(path.name.removesuffix(".tar.gz") for path in DATA.glob("*.tar.gz"))

@@ -11,7 +11,7 @@ import pytest
 from tests.compatibility.public_surface import list_exports
 from tests.compatibility.returned_objects import follow_path, list_members
 from tests.compatibility.surface import list_flags, list_http, list_instance_attributes, list_parameters
-from tests.paths import ROOT
+from tests.support.paths import ROOT
 
 SURFACE = json.loads((ROOT / "tests/compatibility/surface.json").read_text())
 

@@ -12,17 +12,11 @@ import kafkaupgrade
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.connect import open_stream
 from mockcontroller import running, running_cluster
-from tests.closed_address import reserve_address
 from tests.compatibility.commands import CLUSTER_ID, Transcript
 from tests.compatibility.recordings import mask, mask_text
-from tests.unit.kafkaupgrade import clusters
-from tests.unit.kafkaupgrade.commands.kafka_upgrade_runs import (
-    ALLOW_BY_DEFAULT,
-    NODES,
-    create_topic,
-    deny_log,
-    shorten_waits,
-)
+from tests.support.closed_address import reserve_address
+from tests.support.upgrade import clusters
+from tests.support.upgrade.kafka_upgrade_runs import ALLOW_BY_DEFAULT, NODES, create_topic, deny_log, shorten_waits
 
 UPGRADE_PROSE = (
     "command",

@@ -31,8 +31,8 @@ from mockcontroller.listener.server import Server
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import Raft
-from tests.golden.corpora import Row
 from tests.golden.sessions.recordings import CLUSTER_ID, find_response, load_recording
+from tests.support.recordings.corpora import Row
 
 JsonObject = dict[str, Any]
 
@@ -71,7 +71,7 @@ _COORDINATOR_APIS = {
 """The recorded broker was not a coordinator yet at that time, while the mock is one from the start.
 
 The broker differential test compares these with a loaded coordinator, except the two for share group offsets.
-Their measured responses are in ``tests/unit/broker_role/test_releases.py``.
+Their measured responses are in ``tests/mock/broker_role/test_releases.py``.
 """
 _VARYING = {"sessionId", "host", "port", "topicId", "leaderEpoch", "finalizedFeaturesEpoch"}
 _FREE_TEXT = {"errorMessage", "documentation"}

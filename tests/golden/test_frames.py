@@ -11,8 +11,8 @@ import kafkaproto
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
-from tests.coordinator_keys import encode_coordinator_key
-from tests.golden.corpora import Row, canonicalize, check_rows, load_rows
+from tests.support.coordinator_keys import encode_coordinator_key
+from tests.support.recordings.corpora import Row, canonicalize, check_rows, load_rows
 
 ROWS_BY_KIND = {
     "request-header": 309,

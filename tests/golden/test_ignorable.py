@@ -8,7 +8,7 @@ docs/dev/requirements.md.
 import pytest
 
 import kafkaproto
-from tests.golden.corpora import Row, check_rows, load_rows
+from tests.support.recordings.corpora import Row, check_rows, load_rows
 
 DROPPED_ROW_COUNT = 246
 REJECTED_ROW_COUNT = 203

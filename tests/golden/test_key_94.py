@@ -15,9 +15,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.protocol.prefixes import decode_metadata_record, encode_metadata_record
-from tests.golden.exchanges import find_mock_address, list_expected_records, read_mock_records, send_request
-from tests.golden.fixture_files import KEY_94_DOCUMENTS, KEY_94_EXCHANGES, list_vectors, name_vector
-from tests.unit.command.process import MockProcess
+from tests.support.mocks.controller_process import MockProcess
+from tests.support.recordings.exchanges import find_mock_address, list_expected_records, read_mock_records, send_request
+from tests.support.recordings.fixture_files import KEY_94_DOCUMENTS, KEY_94_EXCHANGES, list_vectors, name_vector
 
 UPSTREAM = SchemaSet.bundled()
 PATCHED = SchemaSet.bundled("decommission")

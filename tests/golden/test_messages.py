@@ -13,7 +13,7 @@ import pytest
 
 import kafkaproto
 from kafkaproto.schema import bundled_index
-from tests.golden.corpora import (
+from tests.support.recordings.corpora import (
     Row,
     canonicalize,
     check_rows,

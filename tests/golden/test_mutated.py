@@ -8,7 +8,7 @@ This covers K1 and K5 in docs/dev/requirements.md.
 import pytest
 
 import kafkaproto
-from tests.golden.corpora import Row, canonicalize, check_rows, get_unknown_tags, load_rows
+from tests.support.recordings.corpora import Row, canonicalize, check_rows, get_unknown_tags, load_rows
 
 
 def check_is_rejected(row: Row) -> None:

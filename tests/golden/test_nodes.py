@@ -28,9 +28,9 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, peek, with_length
 from kafkaproto.records.batch import iter_batches
 from kafkaproto.records.entries import read_entries
-from tests.golden.corpora import Row
 from tests.golden.sessions.recordings import CLUSTER_ID, load_recording
-from tests.unit.controller.harness import Peer, running_controller
+from tests.support.mocks.controller_harness import Peer, running_controller
+from tests.support.recordings.corpora import Row
 
 RECORDED_CONTROLLER_ID = 3000
 RELEASES = {

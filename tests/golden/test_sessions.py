@@ -35,9 +35,9 @@ from mockcontroller.listener.server import Server
 from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import NO_LEADER, Raft
-from tests.golden.corpora import Row
 from tests.golden.sessions.recordings import find_response, load_recording
 from tests.golden.sessions.states import SKIPPED_SCENARIOS, State, find_state
+from tests.support.recordings.corpora import Row
 
 _LISTENER = ListenerConfig("CONTROLLER", "controller", Address("127.0.0.1", 29093))
 _COMPARED_APIS = {

@@ -1,0 +1,1 @@
+"""The codec and the mock against running Kafka."""

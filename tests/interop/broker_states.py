@@ -8,8 +8,7 @@ from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import BrokerRegistrationChangeRecord, RegisterBrokerRecord
 from kafkaproto.records.entries import Entry, read_entries
 from kafkaproto.records.log import read_log
-
-from .real_kafka import RealController
+from tests.support.real_kafka.nodes import RealController
 
 FENCING_CHANGES = {1: "fenced", -1: "unfenced"}
 """The values of ``fenced`` in a BrokerRegistrationChangeRecord that change the broker's state."""

@@ -18,10 +18,9 @@ from kafkaproto.records import iter_batches
 from mockcontroller import running
 from mockcontroller.real_kafka.quorum_member import send_request
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.clients.clients import DRIVERS_DIRECTORY
-from tests.releases import NEWEST
-
-from .java_programs import run_java
+from tests.support.clients.clients import DRIVERS_DIRECTORY
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.releases import NEWEST
 
 PRODUCERS = ("java", "librdkafka", "sarama", "franz-go")
 COMPRESSIONS = ("gzip", "snappy", "lz4", "zstd")

@@ -7,8 +7,7 @@ from pathlib import Path
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.metadata.image import Image
-
-from .real_kafka import RealController
+from tests.support.real_kafka.nodes import RealController
 
 
 def strip_patch_version(version: str) -> str:

@@ -12,8 +12,7 @@ from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.records.log import read_log
 from kafkaproto.records.segment import Recovery
 from kafkaproto.tools.inspect import dump_log
-
-from .real_kafka import RealController
+from tests.support.real_kafka.nodes import RealController
 
 COPY_ATTEMPTS = 20
 

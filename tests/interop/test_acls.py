@@ -9,9 +9,9 @@ import pytest
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.interop.real_kafka import RealController
-from tests.interop.standard_authorizer import STANDARD_AUTHORIZER
-from tests.releases import NEWEST
+from tests.support.real_kafka.nodes import RealController
+from tests.support.real_kafka.standard_authorizer import STANDARD_AUTHORIZER
+from tests.support.releases import NEWEST
 
 STALE_ID = 9990
 """A registered controller that does not run."""

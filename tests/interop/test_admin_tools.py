@@ -11,11 +11,11 @@ from functools import partial
 
 import pytest
 
-from tests.programs import require_program
-from tests.releases import NEWEST
+from tests.support.programs import require_program
+from tests.support.real_kafka.nodes import wait_until
+from tests.support.real_kafka.resident_tools import resident_tools
+from tests.support.releases import NEWEST
 
-from .real_kafka import wait_until
-from .resident_tools import resident_tools
 from .three_brokers import mock_brokers, real_brokers
 
 JAVA_TOOL_CLASSES = {

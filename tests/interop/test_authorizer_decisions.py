@@ -9,9 +9,9 @@ import pytest
 
 from kafkaproto.kraft.metadata.acls import Acls
 from mockcontroller.security import Requester, StandardAuthorizer
-from tests.interop.java_programs import run_java
-from tests.property.random_acls import random_acl, random_question
-from tests.releases import NEWEST
+from tests.support.codec.random_acls import random_acl, random_question
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.releases import NEWEST
 
 SEED = 20260
 ACL_SET_COUNT = 300

@@ -11,11 +11,11 @@ import pytest
 from kafkaproto.fixtures.batches.recordings import RECORDINGS
 from kafkaproto.fixtures.files import build_batch_file
 from kafkaproto.records import decode_batch, encode_batch, iter_batches
-from tests.programs import require_program
-from tests.releases import NEWEST
+from tests.support.programs import require_program
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.releases import NEWEST
 
 from .compressing_producers import record_batches
-from .java_programs import run_java
 
 DOCUMENT = json.loads(build_batch_file().text)
 VALID = {vector["name"]: vector for vector in DOCUMENT["validBatches"]}

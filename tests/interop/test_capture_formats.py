@@ -11,10 +11,10 @@ import pytest
 from kafkaproto.captures.capture import read_input
 from kafkaproto.captures.headers import PKTAP, RAW
 from tests.interop.tshark import Tshark
-from tests.unit.captures import builders
-from tests.unit.captures.builders import CLIENT, CLIENT_6, NODES, NODES_6, PROXY_HEADERS, SERVER, SERVER_6, TUNNELS
-from tests.unit.captures.conversations import BUNDLED
-from tests.unit.captures.routes import FRAMES
+from tests.support.captures import builders
+from tests.support.captures.builders import CLIENT, CLIENT_6, NODES, NODES_6, PROXY_HEADERS, SERVER, SERVER_6, TUNNELS
+from tests.support.captures.conversations import BUNDLED
+from tests.support.captures.routes import FRAMES
 
 IP_NAMES = {NODES: "ip", NODES_6: "ipv6", CLIENT: "ip", CLIENT_6: "ipv6"}
 """tshark's name for the IP version of each address."""

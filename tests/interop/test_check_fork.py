@@ -9,11 +9,10 @@ from contextlib import ExitStack
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.releases import NEWEST
-from tests.unit.tools.in_process import run
-
-from .real_kafka import RealController, Voter, random_uuid, reserve_port
-from .real_quorum import start_voters
+from tests.support.commands.in_process import run
+from tests.support.real_kafka.nodes import RealController, Voter, random_uuid, reserve_port
+from tests.support.real_kafka.real_quorum import start_voters
+from tests.support.releases import NEWEST
 
 
 def check_fork(controller):

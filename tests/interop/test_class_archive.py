@@ -19,9 +19,8 @@ from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.real_kafka.process import RealNode
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.releases import NEWEST
-
-from .real_kafka import RealController
+from tests.support.real_kafka.nodes import RealController
+from tests.support.releases import NEWEST
 
 OLDEST = "3.7.2"
 LOADED_FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"

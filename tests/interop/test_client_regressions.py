@@ -10,8 +10,8 @@ from pathlib import Path
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from tests.programs import require_program
-from tests.releases import NEWEST
+from tests.support.programs import require_program
+from tests.support.releases import NEWEST
 
 
 @pytest.fixture(autouse=True)

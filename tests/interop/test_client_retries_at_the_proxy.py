@@ -3,7 +3,7 @@
 import pytest
 from confluent_kafka import Consumer, Producer, TopicPartition
 
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 
 @pytest.fixture

@@ -6,7 +6,7 @@ import pytest
 from confluent_kafka import Consumer, Producer
 from confluent_kafka.admin import AdminClient
 
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 
 @pytest.fixture

@@ -14,8 +14,8 @@ from kafkaproto.messages import FeatureLevelRecord
 from kafkaproto.messages.base import Message
 from mockcontroller import MockController, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
-from tests.releases import NEWEST
-from tests.unit.mock_broker.process import Process, running_broker_process
+from tests.support.mocks.broker_process import Process, running_broker_process
+from tests.support.releases import NEWEST
 
 CANARY = "canary-8e15"
 """A secret value that must never be revealed."""

@@ -18,7 +18,7 @@ from kafkaproto.config.values import ConfigError, text_of
 from kafkaproto.protocol.releases import REGISTERING_RELEASES, get_measured_version
 from mockcontroller.testing.plugin import GetKafkaTools
 from scripts.import_release.config_sweep import PROGRAM
-from tests.interop.java_programs import run_java
+from tests.support.real_kafka.java_programs import run_java
 
 SEED = 20266
 NUMBER_ALPHABET = "0123456789+-.eEdDxpNaInfty \t\u00a0\u0663_,"

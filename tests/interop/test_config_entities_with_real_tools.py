@@ -11,9 +11,8 @@ from collections.abc import Sequence
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import ConfigRecord
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.releases import NEWEST
-
-from .real_kafka import RealController
+from tests.support.real_kafka.nodes import RealController
+from tests.support.releases import NEWEST
 
 NODE_ID = "3000"
 """The default id of both the mock and the real controller."""

@@ -19,10 +19,9 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
-from tests.releases import NEWEST
-
-from .feature_requests import open_client
-from .real_kafka import CLUSTER_ID, RealController, wait_until
+from tests.support.real_kafka.feature_requests import open_client
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController, wait_until
+from tests.support.releases import NEWEST
 
 
 class Resource(NamedTuple):

@@ -17,7 +17,7 @@ from kafkaproto.messages import ConfigRecord, FeatureLevelRecord
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 NODE_ID = "3000"
 """The mock's default node id."""

@@ -21,13 +21,13 @@ from mockcontroller import MockController, running
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.storage.copied_secrets import replace_secrets
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST, NEWEST_RELEASE
-from tests.snapshot_reader import SnapshotReader
-from tests.unit.kraft.log_reading.samples import fingerprint_files
+from tests.support.kraft.metadata_directories import fingerprint_files
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealBroker, RealController, add_stale_registration, wait_until
+from tests.support.real_kafka.standard_authorizer import STANDARD_AUTHORIZER
+from tests.support.releases import NEWEST, NEWEST_RELEASE
+from tests.support.snapshot_reader import SnapshotReader
 
 from .data_directories import load_image, start, strip_patch_version
-from .real_kafka import CLUSTER_ID, RealBroker, RealController, add_stale_registration, wait_until
-from .standard_authorizer import STANDARD_AUTHORIZER
 
 NODE_ID = 3000
 """The default id of both the mock and a real controller."""

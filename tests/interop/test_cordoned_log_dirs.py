@@ -28,10 +28,9 @@ from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
 from mockcontroller import running
-from tests.releases import NEWEST_RELEASE
-
-from .kafka_frames import exchange
-from .real_kafka import CLUSTER_ID, RealController, wait_until
+from tests.support.real_kafka.kafka_frames import exchange
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController, wait_until
+from tests.support.releases import NEWEST_RELEASE
 
 BROKER_ID = 7
 FIRST_DIR = uuid.UUID(int=4711)

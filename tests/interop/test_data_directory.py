@@ -22,12 +22,12 @@ from kafkaproto.records.snapshot import snapshots
 from mockcontroller import running
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST
-from tests.soak.kill import run_kills
-from tests.unit.storage.client import Client
+from tests.support.mocks.blocking_client import Client
+from tests.support.mocks.kill import run_kills
+from tests.support.real_kafka.nodes import CLUSTER_ID, NodeFailedError, RealController
+from tests.support.releases import NEWEST
 
 from .data_directories import load_image, start, strip_patch_version
-from .real_kafka import CLUSTER_ID, NodeFailedError, RealController
 
 NODE_ID = 3000
 """The default id of both the mock and a real controller."""

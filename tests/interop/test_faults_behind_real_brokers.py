@@ -7,9 +7,9 @@ from confluent_kafka import KafkaException
 from confluent_kafka.admin import AdminClient, NewTopic
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.releases import NEWEST
-from tests.unit.broker_role.requests import send
-from tests.unit.faults import forwarding_outcomes
+from tests.support.mocks import forwarding_outcomes
+from tests.support.mocks.requests import send
+from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60
 TIMED_OUT_EDIT = json.dumps({"topics": {"errorCode": ErrorCode.REQUEST_TIMED_OUT}})

@@ -26,10 +26,17 @@ from kafkaproto.messages.update_features_request import FeatureUpdateKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import MakeMockController
-from tests.releases import NEWEST
-
-from .feature_requests import NEWEST_RANGES, RANGES_4_0, STALE, Client, build_uuid, open_client, register
-from .real_kafka import CLUSTER_ID, RealController
+from tests.support.real_kafka.feature_requests import (
+    NEWEST_RANGES,
+    RANGES_4_0,
+    STALE,
+    Client,
+    build_uuid,
+    open_client,
+    register,
+)
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController
+from tests.support.releases import NEWEST
 
 REQUEST_COUNT = 250
 BROKER_COUNT = 3

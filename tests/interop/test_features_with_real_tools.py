@@ -25,9 +25,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.releases import NEWEST
-
-from .feature_requests import (
+from tests.support.real_kafka.feature_requests import (
     MARKED_4_0,
     PERMISSIVE_4_0,
     PERMISSIVE_4_4,
@@ -37,8 +35,9 @@ from .feature_requests import (
     open_client,
     register,
 )
-from .our_tools import run_our_tool
-from .real_kafka import RealController
+from tests.support.real_kafka.nodes import RealController
+from tests.support.real_kafka.our_tools import run_our_tool
+from tests.support.releases import NEWEST
 
 Tool = Callable[..., Completed]
 

@@ -13,10 +13,9 @@ import pytest
 from kafkaproto.fixtures.values import UNKNOWN_TAGS_KEY
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.golden.fixture_files import list_vectors, name_vector, read_documents
-from tests.releases import NEWEST
-
-from .java_programs import run_java
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.recordings.fixture_files import list_vectors, name_vector, read_documents
+from tests.support.releases import NEWEST
 
 pytestmark = pytest.mark.core
 

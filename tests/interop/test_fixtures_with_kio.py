@@ -14,8 +14,8 @@ from kio.serial import entity_reader, entity_writer
 from kio.serial.errors import BufferUnderflow, OutOfBoundValue, SerialError, UnexpectedNull
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.golden.fixture_files import has_label, list_vectors, name_vector, read_documents
-from tests.paths import ROOT
+from tests.support.paths import ROOT
+from tests.support.recordings.fixture_files import has_label, list_vectors, name_vector, read_documents
 
 LOADERS = {"request": index.load_request_schema, "response": index.load_response_schema}
 KIO_ERRORS = (SerialError, KeyError, ValueError, OverflowError)

@@ -11,9 +11,9 @@ from collections.abc import Iterator
 
 from kafkaproto.config.builtin import definitions
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.differential.config_steps import GROUP, METRICS, get_value_pool
-from tests.interop.java_programs import run_java
-from tests.releases import NEWEST
+from tests.interop.differential.config_steps import GROUP, METRICS, get_value_pool
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.releases import NEWEST
 
 SEED = 20267
 NUMBER_ALPHABET = "0123456789+-.,eE \t_"

@@ -22,11 +22,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from mockcontroller import running
 from mockcontroller.exchange.errors import error_response
-from tests.releases import NEWEST
-from tests.unit.controller.large_messages import build_large_message
-
-from .java_programs import run_java
-from .kafka_frames import receive_exactly
+from tests.support.mocks.large_messages import build_large_message
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.real_kafka.kafka_frames import receive_exactly
+from tests.support.releases import NEWEST
 
 CODEC = SchemaSet.bundled()
 PROGRAM = "ErrorResponses.java"

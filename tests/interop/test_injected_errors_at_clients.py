@@ -12,9 +12,8 @@ from confluent_kafka import Consumer, KafkaError, KafkaException, Producer, Shar
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource, NewTopic, ResourceType
 
 from mockcontroller.embedded.handle import FaultNotTriggeredError
-from tests.releases import NEWEST
-
-from .java_programs import run_java
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.releases import NEWEST
 
 RELEASE = NEWEST
 TIMEOUT_S = 60

@@ -14,10 +14,9 @@ import pytest
 from kafkaproto import SchemaError, SchemaSet
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.releases import NEWEST
-from tests.unit.tools.inspect.command_runs import run_failing
-
-from .release_jars import fetch_jars
+from tests.support.codec.command_runs import run_failing
+from tests.support.real_kafka.release_jars import fetch_jars
+from tests.support.releases import NEWEST
 
 EXIT_DIFFERENT = 1
 EXIT_INVALID_INPUT = 1

@@ -19,12 +19,11 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, get_measured_version, release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
-from tests.golden.exchanges import list_expected_records, send_request
-from tests.golden.fixture_files import KEY_94_EXCHANGES
-from tests.releases import NEWEST_RELEASE
-
-from .real_kafka import RealController, Voter, add_stale_registration, random_uuid, reserve_port
-from .real_quorum import start_voters
+from tests.support.real_kafka.nodes import RealController, Voter, add_stale_registration, random_uuid, reserve_port
+from tests.support.real_kafka.real_quorum import start_voters
+from tests.support.recordings.exchanges import list_expected_records, send_request
+from tests.support.recordings.fixture_files import KEY_94_EXCHANGES
+from tests.support.releases import NEWEST_RELEASE
 
 VERSIONS = {release: get_measured_version(release) for release in RELEASES}
 AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}

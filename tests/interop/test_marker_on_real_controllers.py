@@ -24,14 +24,13 @@ from kafkaproto.records.log import read_log
 from kafkaproto.records.snapshot import snapshots
 from mockcontroller import MockOptions, running
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
-from tests.log_writer import LogWriter
-from tests.releases import NEWEST
-from tests.snapshot_reader import SnapshotReader
-from tests.unit.storage.client import Client
-
-from .feature_requests import RANGES_4_4, Ranges, register
-from .metadata_versions import MV_3_3_IV3, MV_3_8_IV0, MV_4_0_IV3, MV_4_4_IV2
-from .real_kafka import CLUSTER_ID, RealController, wait_until
+from tests.support.log_writer import LogWriter
+from tests.support.mocks.blocking_client import Client
+from tests.support.real_kafka.feature_requests import RANGES_4_4, Ranges, register
+from tests.support.real_kafka.metadata_versions import MV_3_3_IV3, MV_3_8_IV0, MV_4_0_IV3, MV_4_4_IV2
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController, wait_until
+from tests.support.releases import NEWEST
+from tests.support.snapshot_reader import SnapshotReader
 
 # Controller ids. By default a mock adds the marker, and widens the range of each feature that its release knows.
 MARKED_BY_4_2 = 9990

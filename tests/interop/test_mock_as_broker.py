@@ -14,10 +14,9 @@ import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.testing.plugin import MakeMockController, StartRealNode
-from tests.releases import NEWEST
-
-from .broker_clients import BrokerClients, collect_log_warnings
-from .real_kafka import wait_until
+from tests.support.real_kafka.broker_clients import BrokerClients, collect_log_warnings
+from tests.support.real_kafka.nodes import wait_until
+from tests.support.releases import NEWEST
 
 pytestmark = pytest.mark.core
 

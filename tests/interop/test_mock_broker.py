@@ -9,11 +9,11 @@ from contextlib import ExitStack
 import pytest
 
 from kafkaproto.messages import RegisterBrokerRecord
-from tests.releases import NEWEST
-from tests.unit.mock_broker.process import ExitResult, poll_until, run, running_broker_process
+from tests.support.mocks.broker_process import ExitResult, poll_until, run, running_broker_process
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController, wait_until
+from tests.support.releases import NEWEST
 
 from .broker_states import list_broker_states, read_log_entries
-from .real_kafka import CLUSTER_ID, RealController, wait_until
 
 KAFKA_REQUEST_VERSION = 4
 """The version of BrokerRegistration that the mock broker negotiates with Kafka 4.0 to 4.4."""

@@ -16,11 +16,11 @@ from kafkaproto.protocol.releases import release_of
 from kafkaproto.records.state_files import read_meta_properties
 from kafkaproto.tools.kafka import kafka_storage
 from mockcontroller import MockOptions, running
-from tests.releases import VERSIONS_SINCE_4_0
-from tests.unit.mock_broker.process import ExitResult, running_broker_process
+from tests.support.mocks.broker_process import ExitResult, running_broker_process
+from tests.support.real_kafka.nodes import CLUSTER_ID, NodeFailedError, RealBroker, RealController, wait_until
+from tests.support.releases import VERSIONS_SINCE_4_0
 
 from .broker_states import list_broker_states, read_log_entries
-from .real_kafka import CLUSTER_ID, NodeFailedError, RealBroker, RealController, wait_until
 
 KAFKA_REQUEST_VERSION = 4
 """The version of BrokerRegistration that the mock broker negotiates with Kafka 4.0 to 4.4."""

@@ -19,7 +19,7 @@ from kafkaproto.protocol.releases import DECOMMISSION_MARKER, release_of
 from mockcontroller import MockController
 from mockcontroller.real_kafka.tools import Completed, KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 pytestmark = pytest.mark.quick
 

@@ -10,13 +10,12 @@ from kafkaproto.contents.messages import coordinator_keys
 from kafkaproto.protocol.prefixes import encode_versioned
 from kafkaproto.records import Record, encode_batch
 from kafkaproto.tools.inspect import dump_log
-from tests.coordinator_keys import encode_coordinator_key
-from tests.golden.corpora import walk_structs
-from tests.property.random_messages import BUNDLED, random_message
-from tests.releases import NEWEST
-from tests.seeding import SEED
-
-from .java_programs import run_java
+from tests.support.codec.random_messages import BUNDLED, random_message
+from tests.support.coordinator_keys import encode_coordinator_key
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.recordings.corpora import walk_structs
+from tests.support.releases import NEWEST
+from tests.support.seeding import SEED
 
 UNKNOWN_RECORD_KEY = b"\x7f\0"
 ESCAPED_CHARACTER = re.compile(r"\\(u....|.)|\x7f")

@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.paths import ROOT
-from tests.programs import require_program
-from tests.unit.docs.console import Session
-from tests.unit.docs.pages import Reader
+from tests.support.docs.console import Session
+from tests.support.docs.pages import Reader
+from tests.support.paths import ROOT
+from tests.support.programs import require_program
 
 
 @pytest.mark.parametrize(

@@ -15,8 +15,7 @@ from kafkaproto.explanation.types import fields_of, type_name
 from kafkaproto.layout.nodes import Layout
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.schema.model import MessageKind
-
-from .release_jars import fetch_jars
+from tests.support.real_kafka.release_jars import fetch_jars
 
 
 class Counts(NamedTuple):

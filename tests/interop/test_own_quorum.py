@@ -6,11 +6,11 @@ import sys
 from contextlib import contextmanager
 
 from kafkaproto.client.blocking import AdminClient
-from tests.interop.real_kafka import reserve_port, wait_until
-from tests.paths import ROOT
-from tests.releases import NEWEST
-from tests.unit.docs.console import Session
-from tests.unit.docs.pages import Reader
+from tests.support.docs.console import Session
+from tests.support.docs.pages import Reader
+from tests.support.paths import ROOT
+from tests.support.real_kafka.nodes import reserve_port, wait_until
+from tests.support.releases import NEWEST
 
 LAST_STATIC_VERSION = "3.8.1"
 

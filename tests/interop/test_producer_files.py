@@ -6,10 +6,7 @@ from typing import NamedTuple
 import pytest
 
 from kafkaproto.tools.inspect import dump_log
-from tests.property.random_messages import ROUNDS, random_damage
-from tests.releases import NEWEST
-from tests.seeding import SEED
-from tests.unit.records.producer_samples import (
+from tests.support.codec.producer_samples import (
     BROKER_SNAPSHOT,
     DAMAGED,
     INDEX_NAME,
@@ -18,8 +15,10 @@ from tests.unit.records.producer_samples import (
     build_snapshot,
     draw_producer,
 )
-
-from .resident_tools import resident_tools
+from tests.support.codec.random_messages import ROUNDS, random_damage
+from tests.support.real_kafka.resident_tools import resident_tools
+from tests.support.releases import NEWEST
+from tests.support.seeding import SEED
 
 ENTRY_COUNT = 200 * ROUNDS
 DAMAGED_COPIES = 60 * ROUNDS

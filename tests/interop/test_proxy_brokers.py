@@ -8,8 +8,15 @@ from confluent_kafka import Consumer, TopicPartition
 from confluent_kafka.admin import AdminClient
 
 from mockcontroller.embedded.retained_records import MAX_RETAINED_BYTES
-
-from .proxy_clients import DELIVERED, TIMEOUT_S, build_settings, consume, create_topic, list_requests, produce
+from tests.support.real_kafka.proxy_clients import (
+    DELIVERED,
+    TIMEOUT_S,
+    build_settings,
+    consume,
+    create_topic,
+    list_requests,
+    produce,
+)
 
 CONTROLLER_ID = 3000
 """The id that a mock has by default."""

@@ -11,10 +11,9 @@ from kafkaproto.protocol.addresses import parse_addresses
 from kafkaproto.records import Record, encode_batch
 from mockcontroller import running_cluster
 from mockcontroller.real_kafka.process import reserve_port
-from tests.releases import NEWEST
-from tests.unit.broker_role.requests import send
-
-from .proxy_clients import TIMEOUT_S, build_settings, list_requests
+from tests.support.mocks.requests import send
+from tests.support.real_kafka.proxy_clients import TIMEOUT_S, build_settings, list_requests
+from tests.support.releases import NEWEST
 
 CONTROLLER_ID = 3000
 """The id that a mock has by default."""

@@ -12,10 +12,16 @@ from confluent_kafka import KafkaError, KafkaException, Producer
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
-from tests.releases import NEWEST
-from tests.unit.control.harness import control_port
-
-from .proxy_clients import DELIVERED, TIMEOUT_S, build_settings, create_topic, list_requests, produce
+from tests.support.mocks.control_port import control_port
+from tests.support.real_kafka.proxy_clients import (
+    DELIVERED,
+    TIMEOUT_S,
+    build_settings,
+    create_topic,
+    list_requests,
+    produce,
+)
+from tests.support.releases import NEWEST
 
 BROKER_ID = 1
 """Real brokers get the lowest free ids."""

@@ -27,9 +27,8 @@ from kafkaproto.messages.update_raft_voter_request import KRaftVersionFeature
 from kafkaproto.messages.update_raft_voter_request import Listener as UpdateListener
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
-
-from .real_kafka import CLUSTER_ID, RealController
-from .real_quorum import RealQuorum
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController
+from tests.support.real_kafka.real_quorum import RealQuorum
 
 UNKNOWN_DIRECTORY = uuid.UUID(int=77)
 ZERO_DIRECTORY = uuid.UUID(int=0)

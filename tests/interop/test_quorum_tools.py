@@ -15,10 +15,9 @@ from kafkaproto.messages import VotersRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockCluster
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
-from tests.releases import NEWEST
-
-from .quorum_tool import normalize_output, run_our_quorum_tool
-from .real_kafka import CLUSTER_ID, random_uuid, wait_until
+from tests.support.real_kafka.nodes import CLUSTER_ID, random_uuid, wait_until
+from tests.support.real_kafka.quorum_tool import normalize_output, run_our_quorum_tool
+from tests.support.releases import NEWEST
 
 THREE_NODES = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
 """Three mocks of Apache Kafka 4.4. The first one is the initial leader."""

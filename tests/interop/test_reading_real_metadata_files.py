@@ -19,11 +19,11 @@ from kafkaproto.records.state_files import (
     write_quorum_state,
 )
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST
-from tests.snapshot_reader import SnapshotReader
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController, add_stale_registration
+from tests.support.releases import NEWEST
+from tests.support.snapshot_reader import SnapshotReader
 
 from .metadata_logs import copy_complete_log, run_our_dump
-from .real_kafka import CLUSTER_ID, RealController, add_stale_registration
 
 
 def test_dump_of_a_real_directory_matches_kafkas_tool(

@@ -32,8 +32,8 @@ from mockcontroller import running
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.real_kafka.quorum_member import send_request
-from tests.releases import NEWEST
-from tests.unit.control.harness import ControlPortClient, control_port
+from tests.support.mocks.control_port import ControlPortClient, control_port
+from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60
 TWO_BROKERS = {"real_brokers": 2, "topic": "orders:1:2", "broker_session_timeout_ms": 6000}

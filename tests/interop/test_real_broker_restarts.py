@@ -18,9 +18,9 @@ from mockcontroller import arunning, running, running_cluster
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.node.real_brokers import runner as broker_runner
 from mockcontroller.real_kafka.process import wait_until
-from tests.browser import wait_for_text
-from tests.releases import NEWEST
-from tests.unit.control.harness import ControlPortClient, control_port
+from tests.support.browser import wait_for_text
+from tests.support.mocks.control_port import ControlPortClient, control_port
+from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60
 SHORT_SESSION = {"broker_session_timeout_ms": 4000}

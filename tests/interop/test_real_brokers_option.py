@@ -14,10 +14,10 @@ from kafkaproto.protocol.releases import release_of
 from mockcontroller import arunning, running_cluster
 from mockcontroller.node.real_brokers import probe as broker_probe
 from mockcontroller.real_kafka.process import wait_until
-from tests.paths import ROOT
-from tests.releases import NEWEST
-from tests.unit.docs.console import Session
-from tests.unit.docs.pages import Reader
+from tests.support.docs.console import Session
+from tests.support.docs.pages import Reader
+from tests.support.paths import ROOT
+from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60
 SECURITY = {

@@ -17,12 +17,11 @@ from mockcontroller import MockController, running
 from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST
-from tests.unit.storage.client import Client
-
-from .feature_requests import open_client, try_upgrade
-from .metadata_versions import MV_4_2_IV1
-from .real_kafka import RealController, RealNode, Voter, describe_cluster, leads_quorum, wait_until
+from tests.support.mocks.blocking_client import Client
+from tests.support.real_kafka.feature_requests import open_client, try_upgrade
+from tests.support.real_kafka.metadata_versions import MV_4_2_IV1
+from tests.support.real_kafka.nodes import RealController, RealNode, Voter, describe_cluster, leads_quorum, wait_until
+from tests.support.releases import NEWEST
 
 MOCK_ID = 3000
 """The id that a mock has by default."""

@@ -10,10 +10,17 @@ from pathlib import Path
 import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST
-
-from .real_kafka import CLUSTER_ID, NodeFailedError, RealController, Voter, describe_cluster, random_uuid, running_nodes
-from .real_quorum import RealQuorum
+from tests.support.real_kafka.nodes import (
+    CLUSTER_ID,
+    NodeFailedError,
+    RealController,
+    Voter,
+    describe_cluster,
+    random_uuid,
+    running_nodes,
+)
+from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.releases import NEWEST
 
 
 @pytest.mark.parametrize("version", [NEWEST, "4.2.1", "4.0.2"])

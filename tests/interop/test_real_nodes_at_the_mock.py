@@ -13,11 +13,10 @@ from pathlib import Path
 from mockcontroller import MockOptions, running
 from mockcontroller.real_kafka.quorum_member import join_mock
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController, StartRealNode
-from tests.releases import NEWEST
-
-from .broker_clients import BrokerClients, collect_log_warnings, use_broker
-from .kafka_frames import BROKER_ENDPOINT
-from .real_kafka import CLUSTER_ID, describe_cluster, reserve_port
+from tests.support.real_kafka.broker_clients import BrokerClients, collect_log_warnings, use_broker
+from tests.support.real_kafka.kafka_frames import BROKER_ENDPOINT
+from tests.support.real_kafka.nodes import CLUSTER_ID, describe_cluster, reserve_port
+from tests.support.releases import NEWEST
 
 BROKER_ID = 1
 

@@ -37,13 +37,13 @@ from kafkaproto.records.state_files import (
     write_meta_properties,
     write_quorum_state,
 )
-from tests.log_writer import LogWriter
-from tests.releases import NEWEST
+from tests.support.log_writer import LogWriter
+from tests.support.real_kafka.feature_requests import MAX_LEVEL
+from tests.support.real_kafka.metadata_versions import MV_3_3_IV3, MV_4_0_IV3
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealController
+from tests.support.releases import NEWEST
 
-from .feature_requests import MAX_LEVEL
 from .metadata_logs import copy_complete_log, run_our_dump
-from .metadata_versions import MV_3_3_IV3, MV_4_0_IV3
-from .real_kafka import CLUSTER_ID, RealController
 
 NOW_MS = 1_790_000_000_000
 MARKED_ID = 9990

@@ -10,17 +10,11 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST
-
-from .real_kafka import (
-    FEATURES_OF_4_0,
-    RealController,
-    add_stale_registration,
-    describe_cluster,
-)
+from tests.support.real_kafka.nodes import FEATURES_OF_4_0, RealController, add_stale_registration, describe_cluster
+from tests.support.releases import NEWEST
 
 if TYPE_CHECKING:
-    from .conftest import RealCluster
+    from tests.support.real_kafka.fixtures import RealCluster
 
 
 def test_a_stale_registration_is_listed_until_it_is_unregistered(

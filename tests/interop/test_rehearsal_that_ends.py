@@ -16,7 +16,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockController, MockOptions, running
 from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 STALE_ID = 9990
 ORIGINAL_ID = 3000

@@ -23,12 +23,11 @@ from kafkaproto.messages.create_topics_request import CreatableReplicaAssignment
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.real_kafka.main_classes import main_class
 from mockcontroller.testing.plugin import GetKafkaTools
-from tests.paths import ROOT
-from tests.unit.docs.console import Session
-from tests.unit.docs.pages import Reader
-from tests.unit.mock_broker.process import running_broker_process
-
-from .real_kafka import RealBroker, RealController, RealNode, reserve_port
+from tests.support.docs.console import Session
+from tests.support.docs.pages import Reader
+from tests.support.mocks.broker_process import running_broker_process
+from tests.support.paths import ROOT
+from tests.support.real_kafka.nodes import RealBroker, RealController, RealNode, reserve_port
 
 PAGE, _, _ = (ROOT / "docs/guides/upgrades/rehearsal.md").read_text("utf-8").partition("## Rehearse the roll")
 """The part that needs a real cluster."""

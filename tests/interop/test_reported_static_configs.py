@@ -12,9 +12,9 @@ import pytest
 
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import running
-from tests.paths import ROOT
-from tests.releases import NEWEST
-from tests.unit.mock_broker.process import running_broker_process
+from tests.support.mocks.broker_process import running_broker_process
+from tests.support.paths import ROOT
+from tests.support.releases import NEWEST
 
 CANARY = "canary-8e15"
 """A secret value that must never be revealed."""

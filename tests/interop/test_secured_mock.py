@@ -21,10 +21,9 @@ from kafkaproto.security.jaas import build_sasl_properties
 from mockcontroller import MockController
 from mockcontroller.real_kafka.quorum_member import JoiningNode, Quorum
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.certificates import Certificates
-from tests.releases import NEWEST
-
-from .java_programs import run_java
+from tests.support.certificates import Certificates
+from tests.support.real_kafka.java_programs import run_java
+from tests.support.releases import NEWEST
 
 SECRET = "secret-of-alice-5b20"
 USER = f"alice={SECRET}"

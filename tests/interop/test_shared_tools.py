@@ -6,7 +6,7 @@ from unittest.mock import Mock
 import pytest
 
 from mockcontroller.real_kafka.tools import KafkaTools
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 
 def summarize(result):

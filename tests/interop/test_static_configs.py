@@ -12,8 +12,7 @@ import pytest
 
 from kafkaproto.config.static import collect_static_configs
 from mockcontroller.mock_broker.settings import BrokerSettings
-
-from .real_kafka import RealBroker
+from tests.support.real_kafka.nodes import RealBroker
 
 # A line of `kafka-configs --describe`. The groups are the name, the value and whether it is sensitive.
 _LINE = re.compile(r"^  ([\w.-]+)=(.*) sensitive=(true|false) synonyms=\{.*\}$")

@@ -13,7 +13,7 @@ import pytest
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
-from tests.releases import NEWEST
+from tests.support.releases import NEWEST
 
 STALE_ID = 9990
 """A controller that is registered, but does not run."""

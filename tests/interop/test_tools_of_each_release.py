@@ -8,9 +8,8 @@ from __future__ import annotations
 import pytest
 
 from kafkaproto.protocol.releases import release_of
-from tests.releases import NEWEST, VERSIONS_SINCE_4_0
-
-from .metadata_versions import MV_4_0_IV0
+from tests.support.real_kafka.metadata_versions import MV_4_0_IV0
+from tests.support.releases import NEWEST, VERSIONS_SINCE_4_0
 
 STALE_ID = 9990
 UNKNOWN_BROKER_ID = 77

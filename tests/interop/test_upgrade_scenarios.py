@@ -21,9 +21,8 @@ from kafkaproto.messages import RegisterControllerRecord, VotersRecord
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import MockCluster, MockController, MockOptions, running
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster, MakeMockController
-
-from .feature_requests import RANGES_4_4, STALE, register, try_upgrade
-from .metadata_versions import (
+from tests.support.real_kafka.feature_requests import RANGES_4_4, STALE, register, try_upgrade
+from tests.support.real_kafka.metadata_versions import (
     MV_4_0_IV0,
     MV_4_0_IV1,
     MV_4_1_IV1,
@@ -34,8 +33,8 @@ from .metadata_versions import (
     MV_4_4_IV1,
     MV_4_4_IV2,
 )
-from .real_kafka import wait_until
-from .upgrade_operator import Operator
+from tests.support.real_kafka.nodes import wait_until
+from tests.support.real_kafka.upgrade_operator import Operator
 
 MOCK_ID = 3000
 """The id that a mock has by default."""

@@ -3,9 +3,8 @@
 from contextlib import ExitStack, contextmanager
 
 from mockcontroller import running_cluster
-from tests.releases import NEWEST, NEWEST_RELEASE
-
-from .real_kafka import RealBroker, RealCombined
+from tests.support.real_kafka.nodes import RealBroker, RealCombined
+from tests.support.releases import NEWEST, NEWEST_RELEASE
 
 BROKER_IDS = (3000, 3001, 3002)
 

@@ -9,7 +9,7 @@ from xml.etree import ElementTree
 
 from kafkaproto.sets import SchemaSet
 from kafkaproto.wireshark.tables import dissector
-from tests.programs import require_program
+from tests.support.programs import require_program
 
 ERROR_FILTER = "_ws.malformed || _ws.lua.error || kafkaproto.broken"
 _CAPTURE_NAME = "capture.pcap"

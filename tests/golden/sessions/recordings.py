@@ -4,7 +4,7 @@ import gzip
 import json
 from pathlib import Path
 
-from tests.golden.corpora import Row
+from tests.support.recordings.corpora import Row
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
 """The id of the recorded clusters, which some requests contain."""

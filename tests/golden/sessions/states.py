@@ -116,7 +116,7 @@ STATES: Mapping[str, State] = {
 
 SKIPPED_SCENARIOS: Mapping[str, str] = {
     "s44-*": "recorded at a broker listener",
-    "broker-*": "a broker's requests contain its real epoch; tests/unit/controller replays them with the mock's",
+    "broker-*": "a broker's requests contain its real epoch; tests/mock/controller replays them with the mock's",
     "raw44broker-*": "recorded at a broker listener",
     "rawbroker-*": "uses the APIs of a broker",
     "notreg44-boot": "recorded before the nodes had a leader",

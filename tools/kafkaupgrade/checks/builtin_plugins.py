@@ -1,7 +1,7 @@
 """The classes of Kafka's own that a node's config can name, and the releases that have them.
 
-``tests/interop/test_builtin_plugins.py`` compares the table with the jars from 3.6 on. The removals of 3.0 are from
-the jars of 2.8.2 and 3.0.2.
+``tests/upgrade/interop/test_builtin_plugins.py`` compares the table with the jars from 3.6 on. The removals of 3.0 are
+from the jars of 2.8.2 and 3.0.2.
 
 Others put plugins into Kafka's packages too, so a class counts as Kafka's only if it is listed here.
 """

@@ -1,7 +1,7 @@
 """Finds the TLS libraries that reject a certificate for a server, whatever their trust stores hold.
 
-They differ from each other and from RFC 5280, so each has its own rules. ``tests/interop/test_certificate_purposes.py``
-compares those with real clients.
+They differ from each other and from RFC 5280, so each has its own rules.
+``tests/upgrade/interop/test_certificate_purposes.py`` compares those with real clients.
 """
 
 from __future__ import annotations

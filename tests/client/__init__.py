@@ -1,0 +1,1 @@
+"""The admin client, and the equivalents of Kafka's tools."""

@@ -1,0 +1,68 @@
+"""Tests the deadlines of the connection pool, and when it closes and replaces connections."""
+
+import contextlib
+import errno
+import os
+
+import pytest
+import trio
+
+from kafkaproto.client import ClientConfig, NodeUnreachableError
+from kafkaproto.client.pool import ConnectionPool
+from tests.support.client.scripted import HANG, SCHEMAS, ScriptedNode
+from tests.support.client.scripted_cluster import FOLLOWER, LEADER, NO_DEADLINE
+
+SETUP_TIMEOUT_S = 4
+SETUP_TIMEOUT_MS = SETUP_TIMEOUT_S * 1000
+
+
+async def test_node_deadline_allows_two_attempts_to_connect(cluster, mock_clock):
+    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS).pool
+    assert pool.make_node_deadline() == 2 * SETUP_TIMEOUT_S
+
+
+@pytest.mark.parametrize(
+    ("remaining_s", "granted_s"), [pytest.param(6, 2, id="a third"), pytest.param(60, SETUP_TIMEOUT_S, id="capped")]
+)
+async def test_shortened_deadline_grants_a_third_of_the_time_up_to_the_setup_timeout(
+    cluster, mock_clock, remaining_s, granted_s
+):
+    now = 100
+    mock_clock.jump(now)
+    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS).pool
+    assert pool.shorten_deadline(now + remaining_s) == now + granted_s
+
+
+async def test_dialling_ends_at_the_setup_timeout(cluster, autojump_clock):
+    cluster.endpoints[LEADER] = HANG
+    with pytest.raises(NodeUnreachableError, match="no connection in time"):
+        await cluster.open_connection(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS)
+    assert trio.current_time() == SETUP_TIMEOUT_S
+
+
+async def test_failure_to_dial_has_the_message_of_the_operating_system(cluster):
+    cluster.endpoints[LEADER] = OSError(errno.EPERM, "all attempts failed")
+    with pytest.raises(NodeUnreachableError, match=os.strerror(errno.EPERM)):
+        await cluster.open_connection(LEADER)
+
+
+async def test_leaving_the_client_closes_its_connections(cluster):
+    async with cluster.make_client(FOLLOWER) as admin:
+        await admin.find_active_controller()
+    assert await cluster.count_open_connections() == 0
+
+
+async def test_connection_that_the_node_has_closed_is_replaced(nursery):
+    node_streams = []
+
+    async def connect(address):
+        client_stream, node_stream = map(trio.SocketStream, trio.socket.socketpair())
+        node_streams.append(node_stream)
+        nursery.start_soon(ScriptedNode().serve, node_stream)
+        return client_stream
+
+    pool = ConnectionPool(ClientConfig(), connect, SCHEMAS, bootstrap=[LEADER])
+    async with contextlib.aclosing(pool):
+        first_connection = await pool.connect(LEADER, NO_DEADLINE)
+        await node_streams[0].send_eof()
+        assert await pool.connect(LEADER, NO_DEADLINE) is not first_connection

@@ -1,0 +1,110 @@
+"""Our tools reject a harmful change on real Kafka, and make the correct one beside it."""
+
+from kafkaproto.client import ConfigResourceType, Resource
+from kafkaproto.client.blocking import AdminClient
+from kafkaproto.common.uuids import uuid_to_text
+from tests.support.commands.command_lines import run_line
+from tests.support.real_kafka.nodes import RealBroker, add_stale_registration, wait_until
+from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.releases import NEWEST
+
+MIN_ISR = "min.insync.replicas"
+FETCH_COMPLETED_AFTER_MS = 1000
+"""Twice the time for which a leader holds a fetch."""
+
+
+def describe_quorum(bootstrap):
+    with AdminClient(bootstrap_controllers=bootstrap) as admin:
+        return admin.describe_metadata_quorum()
+
+
+def test_voter_is_removed_only_if_a_live_majority_remains(tmp_path):
+    with RealQuorum(NEWEST, node_ids=(1, 2, 3), quorum="dynamic", folder=tmp_path) as quorum:
+        directory_ids = {voter.replica_id: voter.directory_id for voter in describe_quorum(quorum.bootstrap).voters}
+
+        def remove(node, options=""):
+            target = f"-i {node.node_id} -d={uuid_to_text(directory_ids[node.node_id])}"
+            connection = f"--bootstrap-controller {quorum.bootstrap}"
+            return run_line(f"kafka-metadata-quorum {connection} remove-controller {target} {options}")
+
+        down, running = quorum.followers()
+        down.kill()
+        wait_until(
+            lambda: describe_quorum(quorum.bootstrap).find_fetch_age_ms(down.node_id) > FETCH_COMPLETED_AFTER_MS,
+            "its last fetch has ended",
+        )
+        for node, options in ((running, ""), (quorum.active(), "--dry-run")):
+            code, _, err = remove(node, options)
+            assert code == 1
+            assert f"lacks voter {down.node_id} " in err
+
+        # The command begins before the election, so the new leader knows no fetch yet.
+        down.restart()
+        leader = quorum.active()
+        leader.kill()
+        assert remove(leader).code == 0
+
+        assert remove(quorum.active()).code == 0
+        assert len(describe_quorum(quorum.bootstrap).voters) == 1
+
+
+def test_only_a_stopped_observer_is_decommissioned_even_if_a_broker_has_its_id(make_real_controller):
+    leader = make_real_controller(NEWEST, node_id=1)
+    observer = make_real_controller(NEWEST, node_id=2, join=leader)
+    with RealBroker(leader, node_id=9) as broker:
+        connections = (f"-C {leader.bootstrap}", f"-b {broker.bootstrap}")
+
+        def decommission(node_id, connection):
+            return run_line(f"kafka-cluster decommission-controller {connection} --id {node_id}")
+
+        for connection in connections:
+            assert "it is the active controller" in decommission(leader.node_id, connection).err
+            assert "it is running" in decommission(observer.node_id, connection).err
+            assert "CONTROLLER_ID_NOT_REGISTERED (136)" in decommission(broker.node_id, connection).err
+
+            add_stale_registration(leader, broker.node_id)
+            code, _, err = decommission(broker.node_id, connection)
+            assert (code, err) == (0, "")
+
+        observer.kill()
+        code, _, err = decommission(observer.node_id, connections[0])
+        assert (code, err) == (0, "")
+
+
+def test_static_min_isr_of_a_broker_survives_finalizing(make_real_controller):
+    controller = make_real_controller(NEWEST, metadata_version="3.9")
+    with (
+        RealBroker(controller, properties={MIN_ISR: "2"}) as broker,
+        AdminClient(bootstrap_servers=broker.bootstrap) as admin,
+    ):
+        connections = (f"--bootstrap-controller {controller.bootstrap}", f"--bootstrap-server {broker.bootstrap}")
+
+        def upgrade(connection, options=""):
+            return run_line(f"kafka-features {connection} upgrade --release-version 4.4 {options}")
+
+        def assert_accepted():
+            for connection in connections:
+                code, out, err = upgrade(connection, "--dry-run")
+                assert (code, err) == (0, ""), out
+
+        def assert_rejected(values):
+            for connection in connections:
+                code, out, _ = upgrade(connection)
+                assert code == 1
+                assert f"would lower {MIN_ISR} {values}" in out
+            return out[out.index("kafka-configs") :]
+
+        assert_accepted()
+        assert admin.create_topics("orders") == {"orders": None}
+        assert run_line(assert_rejected("(2 on broker 1) to 1")).code == 0
+        assert_accepted()
+
+        admin.alter_configs(Resource(ConfigResourceType.BROKER, "1"), {MIN_ISR: 3})
+        assert run_line(assert_rejected("(3 on broker 1) to 2")).code == 0
+        assert upgrade(connections[1]).code == 0
+        assert [entry.value for entry in admin.describe_configs("orders") if entry.name == MIN_ISR] == ["3"]
+
+        # The broker may not have applied the new level yet.
+        add_stale_registration(controller, 9)
+        _, out, _ = run_line(f"kafka-cluster unregister-controller -b {broker.bootstrap} --id 9")
+        assert out == "Controller 9 is no longer registered.\n"

@@ -1,0 +1,125 @@
+"""Tests our ``kafka-metadata-quorum`` with real controllers.
+
+Covers U4 of docs/dev/requirements.md.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from pathlib import Path
+
+from kafkaproto.messages import VotersRecord
+from mockcontroller.real_kafka.tools import KafkaTools
+from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
+from tests.support.real_kafka.nodes import RealController, random_uuid, wait_until
+from tests.support.real_kafka.quorum_tool import normalize_output, run_our_quorum_tool
+from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.releases import NEWEST
+
+
+def _mask_numbers(text: str) -> list[str]:
+    return [re.sub(r"\d+", "n", line) for line in normalize_output(text)]
+
+
+def _read_directory_id(controller: RealController) -> str:
+    text = (controller.data_folder / "meta.properties").read_text()
+    match = re.search(r"^directory\.id=(.*)$", text, re.MULTILINE)
+    assert match is not None
+    return match[1].replace("\\", "")
+
+
+def add_voter(tools: KafkaTools, quorum: RealQuorum, observer: RealController) -> None:
+    """Add the observer as a voter. The dry run must match Kafka's, and a second attempt must fail."""
+    connection = ("--bootstrap-controller", quorum.bootstrap)
+    config = str(observer.folder / "server.properties")
+    directory_id = _read_directory_id(observer)
+    endpoint = f"CONTROLLER://{observer.bootstrap}"
+    description = f"controller {observer.node_id} with directory id {directory_id} and endpoints: {endpoint}\n"
+    add = (*connection, "--command-config", config, "add-controller")
+    dry_run = run_our_quorum_tool(*add, "--dry-run")
+    assert dry_run.returncode == 0
+    assert dry_run.stdout == tools.metadata_quorum(*add, "--dry-run").stdout
+    added = run_our_quorum_tool(*add)
+    assert added.returncode == 0
+    assert added.stdout == f"Added {description}"
+    assert added.stderr == ""
+    assert "DUPLICATE_VOTER (126)" in run_our_quorum_tool(*add).stderr
+
+
+def check_descriptions_match_kafkas_tool(tools: KafkaTools, quorum: RealQuorum) -> None:
+    connection = ("--bootstrap-controller", quorum.bootstrap)
+    for command in (("describe", "--status"), ("describe", "--replication")):
+        actual = run_our_quorum_tool(*connection, *command)
+        expected = tools.metadata_quorum(*connection, *command)
+        assert actual.returncode == 0, actual.stderr
+        # Offsets advance between the calls, since a real leader writes twice a second.
+        assert _mask_numbers(actual.stdout) == _mask_numbers(expected.stdout)
+
+
+def remove_and_unregister_voter(tools: KafkaTools, quorum: RealQuorum, voter: RealController) -> None:
+    """Remove the voter with --unregister. The dry run must match Kafka's, and a second attempt must fail."""
+    active = quorum.active()
+    connection = ("--bootstrap-controller", quorum.bootstrap)
+    directory_id = _read_directory_id(voter)
+    remove = (*connection, "remove-controller", "-i", str(voter.node_id), "-d", directory_id, "--unregister")
+    assert run_our_quorum_tool(*remove, "--dry-run").stdout == tools.metadata_quorum(*remove, "--dry-run").stdout
+    result = run_our_quorum_tool(*remove)
+    assert result.returncode == 0
+    assert result.stderr == ""
+    assert result.stdout == (
+        f"Removed KRaft controller {voter.node_id} with directory id {directory_id}\n"
+        f"Unregistered KRaft controller {voter.node_id}\n"
+    )
+    wait_until(lambda: voter.node_id not in active.registered(), "the voter is no longer registered")
+
+    second_removal = run_our_quorum_tool(*remove)
+    assert second_removal.returncode == 1
+    assert second_removal.stdout == ""
+    assert "VOTER_NOT_FOUND (127)" in second_removal.stderr
+    assert f"kafka-cluster unregister-controller --id {voter.node_id}" in second_removal.stderr
+
+
+def test_our_tool_adds_describes_and_removes_a_real_voter(
+    kafka_tools: GetKafkaTools, make_real_controller: Callable[..., RealController], tmp_path: Path
+) -> None:
+    """An observer becomes a voter, stops, and is removed with --unregister (U4)."""
+    tools = kafka_tools(NEWEST)
+    with RealQuorum(NEWEST, node_ids=(3000, 3001), quorum="dynamic", folder=tmp_path / "quorum") as quorum:
+        active = quorum.active()
+        observer = make_real_controller(NEWEST, node_id=3002, join=active)
+        add_voter(tools, quorum, observer)
+        check_descriptions_match_kafkas_tool(tools, quorum)
+        observer.stop()
+        remove_and_unregister_voter(tools, quorum, observer)
+
+
+def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(static_quorum: RealQuorum) -> None:
+    """The error suggests ``unregister-controller`` instead (U4)."""
+    connection = ("--bootstrap-controller", static_quorum.bootstrap)
+    voter_id = static_quorum.node_ids[1]
+    result = run_our_quorum_tool(
+        *connection, "remove-controller", "-i", str(voter_id), "-d", random_uuid(), "--unregister"
+    )
+    assert result.returncode == 1
+    assert result.stdout == ""
+    assert "UNSUPPORTED_VERSION (35)" in result.stderr
+    assert f"kafka-cluster unregister-controller --id {voter_id}" in result.stderr
+    assert set(static_quorum.active().registered()) == set(static_quorum.node_ids)
+
+
+def test_mock_adds_a_real_controller_as_voter(
+    make_mock_controller: MakeMockController, make_real_controller: Callable[..., RealController]
+) -> None:
+    """The mock connects to the real node, and records its kraft.version range, which is 0-1 in Kafka 4.4."""
+    mock = make_mock_controller()
+    real = make_real_controller(NEWEST, node_id=3001)
+    config = str(real.folder / "server.properties")
+    result = run_our_quorum_tool("--bootstrap-controller", mock.bootstrap, "--command-config", config, "add-controller")
+    assert result.returncode == 0
+    assert result.stderr == ""
+    record = mock.records[-1]
+    assert isinstance(record, VotersRecord)
+    feature = record.voters[-1].kraft_version_feature
+    assert feature.min_supported_version == 0
+    assert feature.max_supported_version == 1

@@ -1,0 +1,1 @@
+"""The codec, the formats of records and configs, and the command ``kafkaproto``."""

@@ -1,0 +1,3 @@
+"""These tests run real Kafka."""
+
+from tests.support.real_kafka.fixtures import *  # noqa: F403

@@ -1,0 +1,1 @@
+"""The long forms that run ``every-fault`` on real clients and applications."""

@@ -1,0 +1,94 @@
+"""Finds the differences between Kafka's and the mock's outcome of a step."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from tests.interop.differential.quorum_histories.state import State
+from tests.support.differential.responses import Response, is_closed, normalize
+
+NO_RESPONSE = "no response"
+CONTROLLER_ID = "controller id"
+REGISTRATIONS = "registrations"
+FEATURES = "features"
+
+
+@dataclass(frozen=True, slots=True)
+class ResponseDifference:
+    """The responses to the request of a step differ. They are normalized, and may be `NO_RESPONSE`."""
+
+    step_number: int
+    kafka: Response
+    mock: Response
+
+    def __str__(self) -> str:
+        return f"the response to step {self.step_number}: Kafka {self.kafka}, the mock {self.mock}"
+
+
+@dataclass(frozen=True, slots=True)
+class StateDifference:
+    """An aspect of the settled state differs, at one node or for the whole quorum."""
+
+    aspect: str
+    node_id: int | None
+    kafka: object
+    mock: object
+
+    def __str__(self) -> str:
+        place = "" if self.node_id is None else f" at node {self.node_id}"
+        return f"{self.aspect}{place}: Kafka {self.kafka}, the mock {self.mock}"
+
+
+Difference = ResponseDifference | StateDifference
+
+
+def compare_responses(kafka: Mapping[int, Response], mock: Mapping[int, Response]) -> list[ResponseDifference]:
+    """Compare the responses that arrived during one step."""
+    pairs = {
+        number: [_normalize(responses.get(number, NO_RESPONSE)) for responses in (kafka, mock)]
+        for number in sorted({*kafka, *mock})
+    }
+    return [ResponseDifference(number, *pair) for number, pair in pairs.items() if pair[0] != pair[1]]
+
+
+def _normalize(response: Response) -> Response:
+    if response == NO_RESPONSE or is_closed(response):
+        return response
+    normalized = normalize(response, ports=(), epochs={})
+    if "nodes" in normalized:  # DescribeQuorum, whose lists are in hash order
+        normalized["nodes"] = sorted(node["nodeId"] for node in normalized["nodes"])
+        for topic in normalized["topics"]:
+            for partition in topic["partitions"]:
+                partition["currentVoters"].sort(key=lambda replica: replica["replicaId"])
+                partition["observers"].sort(key=lambda replica: replica["replicaId"])
+    return normalized
+
+
+def compare_states(kafka: State, mock: State) -> list[StateDifference]:
+    """Compare two states, apart from their epochs. An aspect counts only where both clusters report it."""
+    kafka_aspects, mock_aspects = _list_aspects(kafka), _list_aspects(mock)
+    return [
+        StateDifference(*key, value, mock_aspects[key])
+        for key, value in kafka_aspects.items()
+        if key in mock_aspects and mock_aspects[key] != value
+    ]
+
+
+def _list_aspects(state: State) -> dict[tuple[str, int | None], object]:
+    aspects: dict[tuple[str, int | None], object] = {
+        ("settled", None): state.is_settled,
+        ("leader", None): state.leader_id,
+    }
+    if state.leadership is not None:
+        aspects["voters", None] = state.leadership.voters
+        aspects["observers", None] = state.leadership.observers
+    for node_id, node in state.nodes.items():
+        aspects["reachability", node_id] = node.reachability
+        if node.features is not None:
+            aspects[FEATURES, node_id] = node.features
+            aspects["error of DescribeCluster", node_id] = node.describe_cluster_error
+        if node.describe_cluster_error == 0:
+            aspects[CONTROLLER_ID, node_id] = node.controller_id
+            aspects[REGISTRATIONS, node_id] = node.registrations
+    return aspects

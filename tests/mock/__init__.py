@@ -1,0 +1,1 @@
+"""The mock, and the model of a KRaft cluster that it simulates."""

@@ -1,0 +1,1 @@
+"""The helpers that several groups of tests use. They import no group."""

@@ -1,0 +1,27 @@
+"""Tests the planner on random clusters.
+
+``make long NAME=plan-test`` is the long form, and prints how often each case occurred.
+"""
+
+from tests.upgrade.property.hidden_fact_property import verify_hidden_facts
+from tests.upgrade.property.plan_property import verify_plan
+from tests.upgrade.property.runner import list_cluster_numbers, verify_clusters
+from tests.upgrade.property.stop_property import verify_stop_check
+
+# The defaults keep an ordinary test run short.
+PLAN_CLUSTERS = list_cluster_numbers(default_count=8)
+STOP_CLUSTERS = list_cluster_numbers(default_count=32)
+# Hiding each fact takes hundreds of reports per cluster, so that test gets one cluster in fifty.
+HIDDEN_FACT_CLUSTERS = PLAN_CLUSTERS[::50]
+
+
+def test_plan_causes_no_unannounced_outage(seed):
+    verify_clusters(verify_plan, seed, PLAN_CLUSTERS)
+
+
+def test_check_stop_predicts_the_stop(seed):
+    verify_clusters(verify_stop_check, seed, STOP_CLUSTERS)
+
+
+def test_hiding_a_fact_never_passes_a_blocked_report(seed):
+    verify_clusters(verify_hidden_facts, seed, HIDDEN_FACT_CLUSTERS)

@@ -1,0 +1,1 @@
+"""Upgrades of real clusters by the plan of ``kafka-upgrade``: ``make long NAME=upgrade-test``."""
