@@ -7,10 +7,11 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.explain.refused_versions import find_refused_versions, warn_of_refused_versions
 from everyfault.application.faults.crash import AUTO_COMMIT_WAIT_S
+from everyfault.application.model.entries import count_texts
 from everyfault.application.model.fragments import decode_text
-from everyfault.application.model.ledger import ACKS_ALL, READ_COMMITTED, count_texts
 from everyfault.application.model.output import format_examples, quote_text, shorten
 from everyfault.application.model.sources import name_outputs
+from everyfault.application.model.transfers import ACKS_ALL, READ_COMMITTED
 from everyfault.application.verdict.acknowledgements import RecordState
 from everyfault.application.verdict.last_values import find_obstacle, have_equal_last_values
 from everyfault.application.verdict.output_choice import is_state_topic

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING
 from everyfault.application.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
 from everyfault.application.explain.histories import find_common_history
 from everyfault.application.faults.table import list_faults, sort_faults
-from everyfault.application.model.ledger import Ledger, WriteState
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.verdict.accepted_calls import is_unaccepted
 from everyfault.application.verdict.fates import Fate
 from everyfault.application.verdict.replays import is_deletion

@@ -13,7 +13,8 @@ from everyfault.application.verdict.differences import MissingRecord, count_miss
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input, Ledger
+    from everyfault.application.model.entries import Input
+    from everyfault.application.model.ledger import Ledger
     from everyfault.application.verdict.judge import Verdict
     from everyfault.application.verdict.rules import Rule
 

@@ -10,8 +10,9 @@ from collections.abc import Iterator
 
 from everyfault.application.explain.progress import describe_progress, describe_responses
 from everyfault.application.explain.refused_versions import check_versions
+from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.calls import Phase
-from everyfault.application.model.ledger import Ledger, StopReason
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.settings import NUMBERED_COUNT, DeliverySettings
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_output import last_lines

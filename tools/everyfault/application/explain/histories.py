@@ -10,12 +10,16 @@ import enum
 from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.model.ledger import Input, StopReason, WriteState
+from everyfault.application.model.attempts import StopReason
+from everyfault.application.model.entries import Input
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.verdict.comparison import ComparedRun
 from everyfault.application.verdict.fates import Fate
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Attempt, Commit, Entry, Fetch, Write
+    from everyfault.application.model.attempts import Attempt
+    from everyfault.application.model.entries import Entry
+    from everyfault.application.model.transfers import Commit, Fetch, Write
     from everyfault.application.verdict.baseline import Baseline
     from everyfault.application.verdict.judge import Verdict
 

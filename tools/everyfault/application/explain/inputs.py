@@ -16,7 +16,8 @@ from everyfault.cases.risks import NamedInput
 from everyfault.process.secrets import hide_secrets
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input, Ledger
+    from everyfault.application.model.entries import Input
+    from everyfault.application.model.ledger import Ledger
 
 MAX_NAMED_CASES = 3
 MAX_NAMED_INPUTS = 4

@@ -6,11 +6,12 @@ from collections.abc import Iterator
 from http import HTTPStatus
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.transfers import WriteState
 from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Commit, Ledger
+    from everyfault.application.model.ledger import Ledger
+    from everyfault.application.model.transfers import Commit
 
 _MAX_ROUTES = 4
 

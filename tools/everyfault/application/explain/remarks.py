@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyfault.application.explain.covered_records import cite_rules
 from everyfault.application.explain.progress import describe_rewind
 from everyfault.application.faults.table import list_faults
-from everyfault.application.model.ledger import Ledger, StopReason
+from everyfault.application.model.attempts import StopReason
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.output import shorten
 from everyfault.application.verdict import rules
 from everyfault.application.verdict.acknowledgements import Account, RecordState

@@ -18,7 +18,8 @@ from everyfault.application.explain.inputs import (
 from everyfault.application.explain.situation_risks import describe_skip, describe_stop, list_undelivered_inputs
 from everyfault.application.explain.unconfirmed_losses import describe_unconfirmed_losses
 from everyfault.application.faults.calls.responses import LostCallResponse
-from everyfault.application.model.ledger import Input, Ledger
+from everyfault.application.model.entries import Input
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict import rules
 from everyfault.application.verdict.fates import Fate, Fates
 from everyfault.cases.outcomes import MEANINGS, Outcome

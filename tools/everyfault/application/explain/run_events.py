@@ -16,9 +16,10 @@ from everyfault.report.events import Event, EventKind
 from mockcontroller.embedded.json_views import request_shape
 
 if TYPE_CHECKING:
+    from everyfault.application.model.attempts import Attempt
     from everyfault.application.model.calls import CallProfile
     from everyfault.application.model.fault_log import Intervention
-    from everyfault.application.model.ledger import Attempt, Ledger
+    from everyfault.application.model.ledger import Ledger
     from everyfault.cases.points import Case, Point
     from mockcontroller.embedded.json_views import RequestShape
     from mockcontroller.exchange.received import ReceivedRequest

@@ -13,7 +13,7 @@ from everyfault.process.client_output import last_lines
 from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input
+    from everyfault.application.model.entries import Input
     from everyfault.application.verdict.baseline import Baseline
     from everyfault.application.verdict.judge import Verdict
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Self
 from everyfault.application.faults.cluster_change import ClusterChange
 from everyfault.application.faults.delivery_fault import Place, Rank
 from everyfault.application.faults.mock_triggers import HeldRequest
-from everyfault.application.model.ledger import ACKS_ALL
+from everyfault.application.model.transfers import ACKS_ALL
 from everyfault.application.run.run_context import RunContext
 from everyfault.cases.broker_apis import GROUP_APIS, ROUTED_APIS, TRANSACTION_APIS
 from kafkaproto.common.constants import COORDINATOR_TOPICS, OFFSETS_TOPIC, TRANSACTIONS_TOPIC

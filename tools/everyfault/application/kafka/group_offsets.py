@@ -12,7 +12,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 
 if TYPE_CHECKING:
     from everyfault.application.kafka.direct_client import DirectClient
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
 
 
 async def read_committed_offsets(

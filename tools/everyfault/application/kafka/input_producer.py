@@ -9,7 +9,8 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from everyfault.application.kafka.topic_reader import TopicReader
-from everyfault.application.model.ledger import ACKS_ALL, Partition
+from everyfault.application.model.entries import Partition
+from everyfault.application.model.transfers import ACKS_ALL
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.messages import (
     AddPartitionsToTxnRequest,

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, NamedTuple
 import trio
 
 from everyfault.application.kafka.direct_client import TIMEOUT_S, DirectClient
-from everyfault.application.model.ledger import LATEST_TIMESTAMP, READ_COMMITTED
+from everyfault.application.model.transfers import LATEST_TIMESTAMP, READ_COMMITTED
 from kafkaproto.common.constants import DEBUGGING_REPLICA_ID
 from kafkaproto.messages import FetchRequest, FetchResponse, ListOffsetsRequest, ListOffsetsResponse
 from kafkaproto.messages.fetch_request import FetchPartition, FetchTopic

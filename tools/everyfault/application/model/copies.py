@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input
+    from everyfault.application.model.entries import Input
     from everyfault.application.model.links import Link
 
 

@@ -25,7 +25,7 @@ from everyfault.application.model.binary_texts import (
 from everyfault.application.model.output import mask_numbers
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Entry
+    from everyfault.application.model.entries import Entry
 
 FragmentPath = tuple[str | int | TextPlace, ...]
 """The place of a fragment in a record. ``("value", "order", 0)`` is the first word of the JSON field ``order``.

@@ -7,6 +7,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from everyfault.application.model.batches import split_batch
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.fragments import (
     VALUE,
     collect_plain_words,
@@ -15,7 +16,6 @@ from everyfault.application.model.fragments import (
     list_fragments,
 )
 from everyfault.application.model.http_records import name_route
-from everyfault.application.model.ledger import Entry, Input
 from everyfault.application.model.links import ANYWHERE, Link, may_occur_by_chance
 from everyfault.application.model.sources import ACCEPTED_CALLS
 

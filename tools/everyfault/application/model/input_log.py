@@ -11,16 +11,13 @@ from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Entry
+    from everyfault.application.model.entries import Entry, Place
 
 UNDECODABLE_VALUE = b"\xff\xfe\xfdundecodable"
 """A value that is invalid as UTF-8, Avro, Protobuf, a schema registry's frame, and a number of Kafka's serializers."""
 
 _UNDECODABLE_WORD = UNDECODABLE_VALUE.decode("ascii", "ignore").encode()
 """What remains of `UNDECODABLE_VALUE` after an application has decoded it and dropped the invalid bytes."""
-
-Place = tuple[str, int, int]
-"""The topic, partition and offset of a record."""
 
 
 class Step(NamedTuple):

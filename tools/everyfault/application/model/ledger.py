@@ -6,226 +6,26 @@ So a ledger has placeholders such as ``{input_topic}`` in place of those names, 
 
 from __future__ import annotations
 
-import enum
-from collections import Counter
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from itertools import takewhile
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-from everyfault.application.model.input_log import InputLog, Place
+from everyfault.application.model.attempts import Attempt, SecondInstanceLog, ServiceStop, StopReason
+from everyfault.application.model.entries import Entry, Input, Position
+from everyfault.application.model.input_log import InputLog
 from everyfault.application.model.sources import ACCEPTED_CALLS, LINES, Outputs
+from everyfault.application.model.transfers import Commit, Fetch, TopicLog, Write, WriteState, collect_acks
 from everyfault.cases.broker_apis import READ_APIS
 from kafkaproto.protocol.releases import RELEASES
 
 if TYPE_CHECKING:
-    from decimal import Decimal
-    from uuid import UUID
-
     from everyfault.application.model.calls import CallLog
     from everyfault.application.model.fault_log import FaultLog, Intervention
     from everyfault.cases.points import Point
     from everyfault.process.client_result import ClientResult
-    from kafkaproto.records import Header
     from mockcontroller.exchange.received import ReceivedRequest
-
-ACKS_ALL = -1
-READ_COMMITTED = 1
-NO_OFFSET = -1
-LATEST_TIMESTAMP = -1
-
-Partition = tuple[str, int]
-"""A topic's name, and a partition's index."""
-Position = tuple[int, int]
-"""A partition's index, and an offset in it."""
-
-
-class Entry(NamedTuple):
-    """A Kafka record or a printed line. ``text`` is what is compared between runs, quoted for printing."""
-
-    text: str
-    key: bytes | None = None
-    value: bytes | None = None
-    headers: tuple[Header, ...] = ()
-    partition: int = 0
-    offset: int = NO_OFFSET
-    number: Decimal | None = None
-    """With ``--compare last``, the compared value as a number, if that value is one."""
-    batch_ids: frozenset[str] = frozenset()
-    """For an item of an HTTP request, the ids of the inputs in that whole request, if their link is certain."""
-
-    @property
-    def position(self) -> Position:
-        """Where the record is stored, or where the broker's acknowledgement has placed it."""
-        return self.partition, self.offset
-
-    @property
-    def content(self) -> object:
-        """The key, the value and the headers, which are the same in a retry of the record.
-
-        The timestamp is left out, since some clients give a retry a new one.
-        """
-        return self.key, self.value, self.headers
-
-
-class Input(NamedTuple):
-    """An input record."""
-
-    topic: str
-    entry: Entry
-
-    @property
-    def identity(self) -> object:
-        """The topic, the key and the value, by which the same input is recognized in another run.
-
-        The partition is left out, since ``--setup`` may choose another one in each run.
-        """
-        return self.topic, self.entry.key, self.entry.value
-
-    @property
-    def place(self) -> Place:
-        """The topic, the partition and the offset at which the record is stored in the run that it belongs to."""
-        return self.topic, *self.entry.position
-
-
-def count_texts(entries: Iterable[Entry]) -> Counter[str]:
-    """Return how often each compared text occurs."""
-    return Counter(entry.text for entry in entries)
-
-
-class WriteState(enum.Enum):
-    """What the application has learnt about a write."""
-
-    UNACKNOWLEDGED = enum.auto()
-    """The write got an error or no response. The records may still be stored."""
-    UNCOMMITTED = enum.auto()
-    """The write was acknowledged, but the commit of its transaction was not."""
-    ACKNOWLEDGED = enum.auto()
-
-
-class Write(NamedTuple):
-    """The records that the ``nth`` Produce request of a run has sent to one partition."""
-
-    topic: str
-    topic_id: UUID | None
-    entries: Sequence[Entry]
-    state: WriteState
-    nth: int
-    attempt: int | None
-    """The index in `Ledger.attempts` of the process that sent the request, or ``None`` for the second instance."""
-    error_code: int = 0
-    producer: tuple[int, int] | None = None
-    """The id and the epoch of an idempotent producer."""
-    sequence: int = 0
-    time: float = 0.0
-    """When the request arrived, in seconds since 1970."""
-    end_time: float = 0.0
-    """When the request got its response or lost its connection, or 0 if neither has happened."""
-
-
-class Fetch(NamedTuple):
-    """The ``offsets`` of one partition that a Fetch response has delivered. The other fields are as in `Write`."""
-
-    topic: str
-    partition: int
-    offsets: range
-    attempt: int | None
-    time: float
-
-
-class Commit(NamedTuple):
-    """The ``offsets`` of one partition that a request has committed, so that the group does not get them again."""
-
-    point: Point
-    topic: str
-    partition: int
-    offsets: Sequence[int]
-    group: str | None = None
-    """The consumer group, if the request has committed an offset and so covers all earlier records.
-
-    The value is ``None`` for a share group, which acknowledges single records instead.
-    """
-    attempt: int | None = None
-    time: float = 0.0
-
-
-class TopicLog(NamedTuple):
-    """What a ``read_committed`` consumer gets from a topic after a run, without the records of earlier runs."""
-
-    topic_id: UUID
-    entries: Sequence[Entry]
-    start_offsets: Mapping[int, int]
-    """The log start offset of each partition, which retention and DeleteRecords raise."""
-    gaps: Collection[Position]
-    """The positions inside the log that have neither a record nor a transaction marker. Only compaction causes them."""
-    has_open_transaction: bool = False
-    """Whether an open transaction hides the end of the log."""
-    has_replicas: bool = True
-    """Whether some partition has a second replica, so that its leader can move."""
-
-
-class StopReason(enum.Enum):
-    """Why the runner has stopped a service. Each value completes a sentence in the timeline."""
-
-    COMMITTED = "its offsets leave nothing unread"
-    QUIET = "it has fetched all input and is quiet"
-    UNCOMMITTED = "it has fetched all input and does not commit the rest"
-    STALLED = "it makes no progress"
-    DEPLOYMENT = "of the deployment"
-
-
-class ServiceStop(NamedTuple):
-    """How the runner has stopped a service."""
-
-    reason: StopReason
-    unfinished: str = ""
-    """What a stalled service has not finished, as a clause."""
-    remedy: str = ""
-    """Advice for the user on what usually helps against this kind of stall."""
-    may_go_on: bool = False
-    """Whether the service has fetched all input and still polls, so that further input may make it continue."""
-    was_killed: bool = False
-    """Whether the service did not exit in time after SIGTERM."""
-    has_late_descendants: bool = False
-    """Whether child processes of the service still ran long after SIGTERM, and so may not have got that signal."""
-    busy_request_count: int | None = None
-    """The number of the service's requests until its last read, write or commit."""
-    quiet_s: float = 0.0
-    """How long the service had been idle when the runner stopped it."""
-    has_awaited_retry: bool = False
-    """Whether the runner has left the idle service running for long enough that a typical retry would have come."""
-    startup_s: float = 0.0
-    commit_wait_s: float = 0.0
-    """How long the service was idle with input that it had fetched and not committed."""
-    shutdown_s: float = 0.0
-
-
-class Attempt(NamedTuple):
-    """One process of the application. The process has no exit code if a fault or the timeout has killed it.
-
-    The exit code of a service after SIGTERM means nothing. So the runner replaces that code by 0 if the service was
-    done, and by ``None`` otherwise.
-    """
-
-    result: ClientResult
-    has_crashed: bool
-    requests: Sequence[ReceivedRequest]
-    stop: ServiceStop | None = None
-    start_time: float = 0.0
-    """When the process was started, in seconds since 1970."""
-    end_time: float = 0.0
-    signal_time: float | None = None
-    """When the process got SIGTERM, or none if it got no such signal."""
-
-
-class SecondInstanceLog(NamedTuple):
-    """How the second instance of a service, which runs beside the first with ``--instances 2``, has ended."""
-
-    was_killed: bool = False
-    """Whether the process did not exit in time after SIGTERM."""
-    failure: str | None = None
-    """The output of the process, if it has exited by itself."""
 
 
 @dataclass(frozen=True)
@@ -459,8 +259,3 @@ class Ledger:
         return self.faults.has_failed_call or any(
             write.state is WriteState.UNACKNOWLEDGED and write.attempt not in crashed for write in self.writes
         )
-
-
-def collect_acks(requests: Iterable[ReceivedRequest]) -> set[int]:
-    """Return the values of ``acks`` in the Produce requests."""
-    return {request.body.acks for request in requests if request.api == "Produce"}  # type: ignore[attr-defined]

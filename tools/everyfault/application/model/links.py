@@ -12,6 +12,7 @@ from collections.abc import Collection, Sequence
 from typing import NamedTuple
 
 from everyfault.application.model.binary_texts import resembles_code
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.fragments import (
     VALUE,
     FragmentPath,
@@ -22,7 +23,6 @@ from everyfault.application.model.fragments import (
     iter_fragments,
     list_fragments,
 )
-from everyfault.application.model.ledger import Entry, Input
 
 ANYWHERE: FragmentPath = ()
 """The path of an id that has no fixed place in an output record, as in a batch that is plain text."""

@@ -8,7 +8,7 @@ from collections.abc import Mapping, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.model.ledger import Entry, count_texts
+from everyfault.application.model.entries import Entry, count_texts
 from everyfault.application.model.numbers import decode_binary_number, parse_decimal
 from everyfault.process.secrets import hide_secrets
 

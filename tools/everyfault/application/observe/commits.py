@@ -6,7 +6,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Commit
+    from everyfault.application.model.transfers import Commit
 
 
 class CommitExtent(NamedTuple):

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from mockcontroller.exchange.fetch_sessions import is_incremental, opens_session
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
 
 
 class FetchSessions:

@@ -7,7 +7,7 @@ from collections.abc import Collection
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
 
 _END_POLL_COUNT = 3
 _END_POLL_S = 10.0

@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Any
 
 import trio
 
-from everyfault.application.model.ledger import LATEST_TIMESTAMP, NO_OFFSET, Commit, Fetch, Partition, WriteState
+from everyfault.application.model.entries import NO_OFFSET, Partition
+from everyfault.application.model.transfers import LATEST_TIMESTAMP, Commit, Fetch, WriteState
 from everyfault.application.observe.activity import Activity
 from everyfault.application.observe.commits import CommitExtent, CommitLog
 from everyfault.application.observe.fetch_sessions import FetchSessions

@@ -8,7 +8,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
     from everyfault.application.observe.traffic import SentBatch
 
 

@@ -17,8 +17,7 @@ from everyfault.application.subject.input_records import InputRecord
 if TYPE_CHECKING:
     from everyfault.application.kafka.direct_client import DirectClient
     from everyfault.application.model.copies import Copy
-    from everyfault.application.model.input_log import Place
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition, Place
     from kafkaproto.records import Record
 
 

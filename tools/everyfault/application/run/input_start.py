@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
     from everyfault.application.observe.positions import Positions
 
 

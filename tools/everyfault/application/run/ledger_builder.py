@@ -11,21 +11,13 @@ import trio
 
 from everyfault.application.kafka.group_offsets import read_committed_offsets
 from everyfault.application.kafka.topic_reader import EndOffsets, TopicReader
+from everyfault.application.model.attempts import SecondInstanceLog
+from everyfault.application.model.entries import NO_OFFSET, Entry, Partition, Place, Position, count_texts
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.model.input_log import InputLog, Place
-from everyfault.application.model.ledger import (
-    NO_OFFSET,
-    Entry,
-    Ledger,
-    Partition,
-    Position,
-    SecondInstanceLog,
-    TopicLog,
-    Write,
-    collect_acks,
-    count_texts,
-)
+from everyfault.application.model.input_log import InputLog
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.sources import HTTP_OUTPUT, LINES
+from everyfault.application.model.transfers import TopicLog, Write, collect_acks
 from everyfault.application.observe.traffic import SentBatch
 from everyfault.application.run.skips import find_skipped_records
 from kafkaproto.common.constants import COORDINATOR_TOPICS

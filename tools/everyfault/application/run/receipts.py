@@ -12,7 +12,7 @@ from everyfault.application.model.sources import HTTP_OUTPUT, LINES
 
 if TYPE_CHECKING:
     from everyfault.application.model.copies import Copy, TracedOutput
-    from everyfault.application.model.ledger import Entry, Input
+    from everyfault.application.model.entries import Entry, Input
     from everyfault.application.run.run_context import RunContext
 
 

@@ -17,7 +17,8 @@ from everyfault.application.subject.caller import Caller
 if TYPE_CHECKING:
     from everyfault.application.kafka.direct_client import DirectClient
     from everyfault.application.model.copies import Copy, TracedOutput
-    from everyfault.application.model.ledger import Entry, Ledger
+    from everyfault.application.model.entries import Entry
+    from everyfault.application.model.ledger import Ledger
     from everyfault.application.model.sources import Outputs
     from everyfault.application.observe.traffic import Traffic
     from everyfault.application.run.dependencies.endpoint import Endpoint

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 
 import trio
 
+from everyfault.application.model.attempts import Attempt
 from everyfault.application.model.fault_log import FaultLog, Intervention
-from everyfault.application.model.ledger import Attempt
 from everyfault.application.run.application_process import ApplicationProcess
 from everyfault.application.run.recovery import Recovery
 from everyfault.application.run.second_instance import SecondInstance

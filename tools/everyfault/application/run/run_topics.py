@@ -19,7 +19,7 @@ from kafkaproto.common.command_options import OptionError
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
     from everyfault.application.observe.positions import Positions
     from everyfault.application.subject.application import Application
     from everyfault.application.subject.workspace import Workspace

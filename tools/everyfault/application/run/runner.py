@@ -33,7 +33,8 @@ from kafkaproto.common.event_loops import unwrap_exception_group
 if TYPE_CHECKING:
     from everyfault.application.model.calls import CallProfile
     from everyfault.application.model.copies import TracedOutput
-    from everyfault.application.model.ledger import Ledger, Partition
+    from everyfault.application.model.entries import Partition
+    from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.application_process import ApplicationProcess
     from everyfault.application.run.dependencies.port import Port
     from everyfault.application.subject.application import Application

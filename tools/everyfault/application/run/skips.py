@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import Input, Ledger
+from everyfault.application.model.entries import Input
+from everyfault.application.model.ledger import Ledger
 
 if TYPE_CHECKING:
     from everyfault.application.model.arrival import Arrival
-    from everyfault.application.model.input_log import Place
+    from everyfault.application.model.entries import Place
 
 
 def find_skipped_records(ledger: Ledger, arrival: Arrival, work_topics: Collection[str]) -> set[Place]:

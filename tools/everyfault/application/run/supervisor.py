@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import trio
 
 from everyfault.application.kafka.coordinators import prepare_coordinators, remove_members
+from everyfault.application.model.attempts import Attempt, ServiceStop, StopReason
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.model.ledger import Attempt, ServiceStop, StopReason
 from everyfault.application.run.application_process import ApplicationProcess
 from everyfault.application.run.dependencies.endpoints import drain_endpoints
 from everyfault.application.run.open_transactions import (

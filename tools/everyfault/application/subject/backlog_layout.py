@@ -22,8 +22,8 @@ from everyfault.application.subject.input_records import choose_slot
 
 if TYPE_CHECKING:
     from everyfault.application.model.copies import Copy
+    from everyfault.application.model.entries import Input
     from everyfault.application.model.fragments import FragmentPath
-    from everyfault.application.model.ledger import Input
     from everyfault.application.model.settings import DeliverySettings
 
 _SPREAD_SHARE = 1 / 4

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.output import quote_text
 from everyfault.application.model.sources import ACCEPTED_CALLS
 from everyfault.process.client_process import ClientProcess

@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from everyfault.application.model.binary_texts import MIN_ID_LENGTH, cuts_uuid, list_uuid_spans
 from everyfault.application.model.copies import Copy
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.fragments import (
     KEY,
     VALUE,
@@ -30,7 +31,6 @@ from everyfault.application.model.fragments import (
     list_fragments,
     list_sized_texts,
 )
-from everyfault.application.model.ledger import Entry, Input
 from everyfault.application.model.links import may_occur_by_chance
 from everyfault.application.subject.similar_ids import IdSource, is_small_integer
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import Entry, count_texts
+from everyfault.application.model.entries import Entry, count_texts
 from everyfault.application.model.output import format_examples
 from everyfault.cases.errors import UnjudgedRunError
 from everyfault.process.client_result import ClientResult, describe_exit, format_failure

@@ -9,8 +9,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from everyfault.application.model.entries import NO_OFFSET, Entry, Input, count_texts
 from everyfault.application.model.fragments import list_fragments
-from everyfault.application.model.ledger import NO_OFFSET, Entry, Input, Ledger, count_texts
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.output import format_examples
 from everyfault.application.model.sources import ACCEPTED_CALLS
 

@@ -6,8 +6,10 @@ import enum
 from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
-from everyfault.application.model.ledger import Entry, Ledger, Write, WriteState
+from everyfault.application.model.entries import Entry
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.sources import HTTP_OUTPUT, LINES
+from everyfault.application.model.transfers import Write, WriteState
 
 
 class RecordState(enum.Enum):

@@ -11,8 +11,9 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.model.calls import CallProfile, build_profile
 from everyfault.application.model.copies import TracedOutput
+from everyfault.application.model.entries import Input, count_texts
 from everyfault.application.model.input_index import InputIndex, Readings
-from everyfault.application.model.ledger import Input, Ledger, count_texts
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.links import Link, find_link, is_contradicted
 from everyfault.application.model.output import OutputDifference
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT, LINES, Outputs

@@ -17,8 +17,8 @@ from everyfault.application.model.input_log import quotes_bad_record
 from everyfault.application.model.output import mask_numbers
 
 if TYPE_CHECKING:
+    from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.model.ledger import Entry
     from everyfault.application.verdict.comparison import ComparedRun
     from everyfault.application.verdict.differences import Change
     from everyfault.application.verdict.evidence import Evidence

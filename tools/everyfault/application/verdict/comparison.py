@@ -21,8 +21,8 @@ from everyfault.application.verdict.rewordings import add_reworded_records
 from everyfault.application.verdict.traces import Traces
 
 if TYPE_CHECKING:
+    from everyfault.application.model.entries import Entry, Input
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.model.ledger import Entry, Input
     from everyfault.application.verdict.acknowledgements import Account
     from everyfault.application.verdict.baseline import Baseline
 

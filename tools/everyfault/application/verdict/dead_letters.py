@@ -12,11 +12,11 @@ from collections.abc import Collection, Iterator
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.model.ledger import count_texts
+from everyfault.application.model.entries import count_texts
 from everyfault.application.verdict.value_search import ValueSearch
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Entry, Input
+    from everyfault.application.model.entries import Entry, Input
     from everyfault.application.verdict.acknowledgements import Account
     from everyfault.application.verdict.baseline import Baseline
     from everyfault.application.verdict.comparison import ComparedRun

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyfault.application.verdict.fates import Fate
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Entry, Input
+    from everyfault.application.model.entries import Entry, Input
     from everyfault.application.verdict.rules import Rule
 
 

@@ -13,7 +13,8 @@ from everyfault.application.verdict.skips import Skips
 from everyfault.application.verdict.stops import find_stop_risk
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input, Ledger
+    from everyfault.application.model.entries import Input
+    from everyfault.application.model.ledger import Ledger
     from everyfault.application.verdict.comparison import ComparedRun
     from everyfault.cases.points import Case
 

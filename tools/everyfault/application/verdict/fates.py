@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyfault.application.verdict.value_search import ValueSearch
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input
+    from everyfault.application.model.entries import Input
     from everyfault.application.verdict.acknowledgements import Account
     from everyfault.application.verdict.differences import MissingRecord
     from everyfault.application.verdict.evidence import Evidence

@@ -30,7 +30,7 @@ from everyfault.application.model.output import mask_numbers, quote_text
 from everyfault.application.verdict.differences import Change, Comparison, MissingRecord
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Entry
+    from everyfault.application.model.entries import Entry
 
 
 class IdTerms(NamedTuple):

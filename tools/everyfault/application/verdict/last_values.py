@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from everyfault.application.model.ledger import Entry
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.output import OutputDifference, shorten
 
 

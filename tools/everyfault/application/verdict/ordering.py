@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.input_index import InputIndex
-from everyfault.application.model.ledger import Entry
 from everyfault.application.model.output import quote_text, shorten
 from everyfault.cases.errors import BaselineFailedError
 

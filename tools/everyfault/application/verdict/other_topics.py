@@ -10,7 +10,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.model.ledger import Entry, Ledger, WriteState, count_texts
+from everyfault.application.model.entries import Entry, count_texts
+from everyfault.application.model.ledger import Ledger
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.verdict.acknowledgements import RecordState
 from everyfault.application.verdict.id_comparison import IdTerms, compare_ids, select_without_id
 from everyfault.application.verdict.output_choice import is_state_topic

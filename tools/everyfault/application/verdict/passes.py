@@ -16,7 +16,7 @@ from everyfault.application.verdict.differences import count_missing
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from everyfault.application.model.ledger import Input, Partition
+    from everyfault.application.model.entries import Input, Partition
     from everyfault.application.verdict.comparison import ComparedRun
     from everyfault.application.verdict.differences import MissingRecord
 

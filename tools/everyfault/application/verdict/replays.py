@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.http_records import name_route
 
 if TYPE_CHECKING:
+    from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.model.ledger import Entry
     from everyfault.application.verdict.differences import Change, Comparison
 
 

@@ -17,8 +17,8 @@ from everyfault.application.model.batches import frame_pieces
 from everyfault.application.model.fragments import decode_text, parse_json
 
 if TYPE_CHECKING:
+    from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.model.ledger import Entry
 
     _Pieces = Sequence[tuple[list[str], Entry]]
 

@@ -9,7 +9,9 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import Ledger, StopReason, count_texts
+from everyfault.application.model.attempts import StopReason
+from everyfault.application.model.entries import count_texts
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict.fates import Fate
 from everyfault.application.verdict.findings import compare_with_baseline
 from everyfault.application.verdict.judge import Verdict, has_endless_fault

@@ -43,7 +43,7 @@ from everyfault.application.verdict.stops import (
 from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Input
+    from everyfault.application.model.entries import Input
     from everyfault.application.verdict.differences import MissingRecord
     from everyfault.application.verdict.evidence import Evidence
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.entries import Entry, Input
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.comparison import ComparedRun

@@ -10,7 +10,8 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.ledger import Ledger, StopReason
+from everyfault.application.model.attempts import StopReason
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict.callers import list_new_lines
 from everyfault.cases.risks import RiskCode
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.input_index import InputIndex, Readings
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Entry, Input
+    from everyfault.application.model.entries import Entry, Input
     from everyfault.application.model.links import Link
 
 Route = tuple[str, frozenset[str]]

@@ -9,7 +9,7 @@ from collections import Counter
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.model.ledger import count_texts
+from everyfault.application.model.entries import count_texts
 from everyfault.application.verdict import rules
 from everyfault.application.verdict.changes import AllowedChanges, find_allowed_changes, select_altered
 

@@ -9,6 +9,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.fragments import (
     KEY,
     VALUE,
@@ -18,7 +19,6 @@ from everyfault.application.model.fragments import (
     iter_texts,
     parse_json,
 )
-from everyfault.application.model.ledger import Entry
 
 _WORD = re.compile(rb"[0-9A-Za-z]+")
 _SMALL_NUMBER = re.compile(rb"[0-9]{1,3}")

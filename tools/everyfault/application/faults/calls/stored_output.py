@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 import trio
 
-from everyfault.application.model.ledger import count_texts
+from everyfault.application.model.entries import count_texts
 from everyfault.application.model.sources import LINES
 
 if TYPE_CHECKING:

@@ -29,7 +29,8 @@ from mockcontroller.node.errors import ClusterStateError
 if TYPE_CHECKING:
     from everyfault.application.faults.situations.copy_writer import CopyWriter
     from everyfault.application.model.copies import Copy
-    from everyfault.application.model.ledger import Ledger, Partition
+    from everyfault.application.model.entries import Partition
+    from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
     from everyfault.application.verdict.baseline import Baseline
 

@@ -24,8 +24,9 @@ from everyfault.process.placeholders import WORK_DIR
 if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage
     from everyfault.application.model.copies import Copy, TracedOutput
+    from everyfault.application.model.entries import Input
     from everyfault.application.model.fragments import FragmentPath
-    from everyfault.application.model.ledger import Input, Ledger
+    from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
     from everyfault.application.verdict.baseline import Baseline
 

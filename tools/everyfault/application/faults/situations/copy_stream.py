@@ -14,7 +14,7 @@ from kafkaproto.common.event_loops import unwrap_exception_group
 if TYPE_CHECKING:
     from everyfault.application.faults.situations.copy_writer import CopyWriter
     from everyfault.application.model.copies import Copy
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
 
 LAG = 60
 """The number of copies that a service is kept behind. A higher lag has revealed no further defects."""

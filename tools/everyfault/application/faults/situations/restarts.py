@@ -15,7 +15,7 @@ from everyfault.application.model.arrival import PART_COUNT, PARTS_BEFORE_POINT,
 from everyfault.application.run.staging import Progress
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
     from everyfault.application.run.run_context import RunContext
     from everyfault.application.verdict.baseline import Baseline
 

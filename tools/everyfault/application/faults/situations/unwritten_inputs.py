@@ -10,11 +10,12 @@ import trio
 
 from everyfault.application.faults.calls.stored_output import READ_TIMEOUT_S
 from everyfault.application.model.input_index import InputIndex
-from everyfault.application.model.ledger import WriteState
 from everyfault.application.model.sources import HTTP_OUTPUT, LINES
+from everyfault.application.model.transfers import WriteState
 
 if TYPE_CHECKING:
-    from everyfault.application.model.ledger import Commit, Entry, Partition
+    from everyfault.application.model.entries import Entry, Partition
+    from everyfault.application.model.transfers import Commit
     from everyfault.application.run.run_context import RunContext
     from everyfault.process.client_process import ClientProcess
 

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from uuid import UUID
 
     from everyfault.application.kafka.direct_client import DirectClient
-    from everyfault.application.model.ledger import Partition
+    from everyfault.application.model.entries import Partition
     from everyfault.application.observe.traffic import Traffic
     from kafkaproto.kraft.metadata.topics import Topic
 

@@ -10,7 +10,7 @@ import math
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.model.ledger import StopReason
+from everyfault.application.model.attempts import StopReason
 from everyfault.cases.limits import DEFAULT_TIMEOUT_S
 from kafkaproto.common.wording import format_names
 

@@ -7,8 +7,8 @@ from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from everyfault.application.model.entries import Entry, Input, Position
 from everyfault.application.model.input_index import InputIndex
-from everyfault.application.model.ledger import Entry, Input, Position
 from everyfault.application.model.links import find_link
 
 if TYPE_CHECKING:

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 import trio
 
 from everyfault.application.kafka.input_producer import InputProducer
-from everyfault.application.model.ledger import ServiceStop, StopReason, count_texts
+from everyfault.application.model.attempts import ServiceStop, StopReason
+from everyfault.application.model.entries import count_texts
 from everyfault.application.model.sources import LINES
 from everyfault.application.run.run_state import OutputMark
 from everyfault.application.run.service.backlog import BacklogReader, TopicBacklog
