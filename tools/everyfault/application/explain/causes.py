@@ -14,7 +14,7 @@ from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT
 from everyfault.application.model.transfers import WriteState
 from everyfault.application.verdict.accepted_calls import is_unaccepted
-from everyfault.application.verdict.fates import Fate
+from everyfault.application.verdict.missing_records import Fate
 from everyfault.application.verdict.replays import is_deletion
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Point

@@ -9,21 +9,21 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.verdict.differences import MissingRecord, count_missing
+from everyfault.application.verdict.missing_records import MissingRecord, count_missing
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.verdict.judge import Verdict
-    from everyfault.application.verdict.rules import Rule
+    from everyfault.application.verdict.missing_records import Reason
 
 
 class Sighting(NamedTuple):
     """The missing records of one run that one rule covers, which means that they do not make the case wrong."""
 
     case_name: str
-    rule: Rule
+    rule: Reason
     records: Sequence[MissingRecord]
     ledger: Ledger
 
@@ -44,7 +44,7 @@ def list_sightings(case_name: str, verdict: Verdict) -> Iterator[Sighting]:
         yield Sighting(case_name, rule, fates.select_covered(rule), verdict.account.ledger)
 
 
-def cite_rules(rules: Iterable[Rule]) -> str:
+def cite_rules(rules: Iterable[Reason]) -> str:
     """Return the names of the rules in parentheses, to append to a sentence. Without rules, return an empty string."""
     names = list(dict.fromkeys(rule.name for rule in rules))
     return f" ({format_names('rule', names)})" if names else ""

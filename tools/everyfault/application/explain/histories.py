@@ -14,7 +14,7 @@ from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.entries import Input
 from everyfault.application.model.transfers import WriteState
 from everyfault.application.verdict.comparison import ComparedRun
-from everyfault.application.verdict.fates import Fate
+from everyfault.application.verdict.missing_records import Fate
 
 if TYPE_CHECKING:
     from everyfault.application.model.attempts import Attempt

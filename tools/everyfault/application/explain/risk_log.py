@@ -21,7 +21,7 @@ from everyfault.application.faults.calls.responses import LostCallResponse
 from everyfault.application.model.entries import Input
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict import rules
-from everyfault.application.verdict.fates import Fate, Fates
+from everyfault.application.verdict.missing_records import Fate, Fates
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import DEPENDENCY_APIS, Case, format_case
 from everyfault.cases.risks import NamedInput, Risk, RiskCode

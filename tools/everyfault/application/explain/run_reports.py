@@ -22,9 +22,8 @@ from everyfault.application.faults.table import describe_case, list_faults
 from everyfault.application.model.output import format_examples
 from everyfault.application.verdict import rules
 from everyfault.application.verdict.acknowledgements import Account, RecordState
-from everyfault.application.verdict.differences import count_missing
-from everyfault.application.verdict.fates import Fate
 from everyfault.application.verdict.judge import Verdict, judge_run
+from everyfault.application.verdict.missing_records import Fate, count_missing
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import NO_FAULT, Case, Injection, Point
 from everyfault.report.results import Delivery, Result

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.explain.inputs import MAX_NAMED_INPUTS, describe_record
 from everyfault.application.explain.remarks import describe_failure
-from everyfault.application.verdict.fates import Fate
+from everyfault.application.verdict.missing_records import Fate
 from everyfault.application.verdict.stops import find_new_error
 from everyfault.cases.risks import RiskCode
 from everyfault.process.client_output import last_lines

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from everyfault.application.verdict.fates import Fate
+from everyfault.application.verdict.missing_records import Fate
 from everyfault.cases.outcomes import Outcome
 
 if TYPE_CHECKING:

@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.output import OutputDifference, mask_numbers
 from everyfault.application.model.sources import HTTP_OUTPUT
 from everyfault.application.verdict.accepted_calls import list_unaccepted_calls
-from everyfault.application.verdict.differences import Change, Comparison, MissingRecord
+from everyfault.application.verdict.differences import Change, Comparison
 from everyfault.application.verdict.id_comparison import IdTerms, collect_elements, compare_ids, select_without_id
+from everyfault.application.verdict.missing_records import MissingRecord
 from everyfault.application.verdict.replays import allow_for_replays
 from everyfault.application.verdict.rewordings import add_reworded_records
 from everyfault.application.verdict.traces import Traces

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from everyfault.application.verdict.acknowledgements import Account
     from everyfault.application.verdict.baseline import Baseline
     from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.differences import MissingRecord
+    from everyfault.application.verdict.missing_records import MissingRecord
 
 
 class LetterKind(enum.IntEnum):

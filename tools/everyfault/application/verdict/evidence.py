@@ -7,7 +7,8 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from everyfault.application.verdict.dead_letters import DeadLetters, LetterClaims
-from everyfault.application.verdict.differences import Comparison, MissingRecord, count_missing
+from everyfault.application.verdict.differences import Comparison
+from everyfault.application.verdict.missing_records import MissingRecord, count_missing
 from everyfault.application.verdict.passes import Passes
 from everyfault.application.verdict.skips import Skips
 from everyfault.application.verdict.stops import find_stop_risk

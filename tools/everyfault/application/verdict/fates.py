@@ -2,70 +2,20 @@
 
 from __future__ import annotations
 
-import enum
-from collections import Counter
-from collections.abc import Iterator, Mapping, Sequence
-from typing import TYPE_CHECKING, NamedTuple
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING
 
+from everyfault.application.verdict.missing_records import Fate, Fates
 from everyfault.application.verdict.value_search import ValueSearch
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
     from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.differences import MissingRecord
     from everyfault.application.verdict.evidence import Evidence
-    from everyfault.application.verdict.rules import Rule
-
-
-class Fate(enum.Enum):
-    """What became of an input. If the records of one input have different fates, the fate defined last here applies."""
-
-    DELIVERED = "delivered"
-    NO_OUTPUT = "no-output"
-    """The input has no output, and the baseline does not show that the input should have one."""
-    DEAD_LETTER = "dead-letter"
-    NOT_COMMITTED = "not-committed"
-    NOT_ACCEPTED = "not-accepted"
-    """The input is an incoming call that the service did not accept, and no output has a record of that call."""
-    EXPIRED = "expired"
-    NOT_TRACEABLE = "not-traceable"
-    LOST = "lost"
+    from everyfault.application.verdict.missing_records import MissingRecord
 
 
 _RANKS = {fate: rank for rank, fate in enumerate(Fate)}
-
-
-class Fates(NamedTuple):
-    """The fate of each input of a run, and the missing records with their rules."""
-
-    inputs: Mapping[Input, Fate]
-    missing: Sequence[MissingRecord]
-
-    def select_inputs(self, *fates: Fate) -> list[Input]:
-        """Return the inputs with these fates."""
-        return [record for record, fate in self.inputs.items() if fate in fates]
-
-    def select_missing(self, fate: Fate) -> list[MissingRecord]:
-        """Return the missing records that give their inputs this fate."""
-        return [record for record in self.missing if record.fate is fate]
-
-    def select_covered(self, *rules: Rule | None) -> list[MissingRecord]:
-        """Return the missing records that these rules cover. ``None`` selects those that no rule covers."""
-        return [record for record in self.missing if record.rule in rules]
-
-    def list_rules(self) -> list[Rule]:
-        """Return the rules that cover any record."""
-        return list(dict.fromkeys(record.rule for record in self.missing if record.rule is not None))
-
-    @property
-    def lacks_required_record(self) -> bool:
-        """Whether any record is missing that the run must deliver, whichever rule covers that record."""
-        return any(record.is_required for record in self.missing)
-
-    def count_inputs(self) -> dict[str, int]:
-        """Return the number of inputs for each fate that occurs, by the name of the fate."""
-        counts = Counter(self.inputs.values())
-        return {fate.value: counts[fate] for fate in Fate if counts[fate]}
 
 
 def assign_fates(evidence: Evidence, missing: Sequence[MissingRecord]) -> Fates:

@@ -11,9 +11,10 @@ from everyfault.application.verdict import rules
 from everyfault.application.verdict.accepted_calls import has_rejected_last_calls
 from everyfault.application.verdict.acknowledgements import Account, RecordState
 from everyfault.application.verdict.comparison import ComparedRun
-from everyfault.application.verdict.differences import Change, MissingRecord, count_missing
+from everyfault.application.verdict.differences import Change
 from everyfault.application.verdict.evidence import Evidence
-from everyfault.application.verdict.fates import Fate, Fates, assign_fates
+from everyfault.application.verdict.fates import assign_fates
+from everyfault.application.verdict.missing_records import Fate, Fates, MissingRecord, count_missing
 from everyfault.application.verdict.ordering import describe_order_changes, split_by_id
 from everyfault.application.verdict.other_topics import find_shortfalls
 from everyfault.application.verdict.stops import only_retries_bad_records

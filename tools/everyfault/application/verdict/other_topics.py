@@ -19,7 +19,7 @@ from everyfault.application.verdict.output_choice import is_state_topic
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.differences import MissingRecord
+    from everyfault.application.verdict.missing_records import MissingRecord
 
 
 class Shortfall(NamedTuple):

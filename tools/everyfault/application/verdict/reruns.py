@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.entries import count_texts
 from everyfault.application.model.ledger import Ledger
-from everyfault.application.verdict.fates import Fate
 from everyfault.application.verdict.findings import compare_with_baseline
 from everyfault.application.verdict.judge import Verdict, has_endless_fault
+from everyfault.application.verdict.missing_records import Fate
 from everyfault.application.verdict.stops import only_retries_bad_records
 from everyfault.cases.broker_apis import CONSUMER_APIS
 from everyfault.cases.outcomes import Outcome

@@ -14,7 +14,8 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.binary_texts import find_sized_texts
 from everyfault.application.model.fragments import is_binary_column
 from everyfault.application.model.input_log import quotes_bad_record
-from everyfault.application.verdict.differences import Comparison, MissingRecord
+from everyfault.application.verdict.differences import Comparison
+from everyfault.application.verdict.missing_records import MissingRecord
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry

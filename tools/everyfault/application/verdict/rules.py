@@ -33,7 +33,7 @@ from typing import TYPE_CHECKING
 from everyfault.application.verdict.callers import is_default_rejection, may_have_told_caller
 from everyfault.application.verdict.changes import find_untraced_change
 from everyfault.application.verdict.dead_letters import LetterKind
-from everyfault.application.verdict.fates import Fate
+from everyfault.application.verdict.missing_records import Fate, Reason
 from everyfault.application.verdict.output_choice import is_state_topic
 from everyfault.application.verdict.stops import (
     has_stopped_alive,
@@ -44,22 +44,16 @@ from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
-    from everyfault.application.verdict.differences import MissingRecord
     from everyfault.application.verdict.evidence import Evidence
+    from everyfault.application.verdict.missing_records import MissingRecord
 
     Records = Sequence[MissingRecord]
 
 
 @dataclass(frozen=True, eq=False)
-class Rule:
-    """One reason why a missing record does not make a case wrong."""
+class Rule(Reason):
+    """A reason, with the function that finds the missing records to which that reason applies."""
 
-    name: str
-    fate: Fate | None
-    """The fate of the record's input. With None, the input keeps the fate that its other records give it."""
-    risk: RiskCode | None
-    condition: str
-    """The Markdown that explains the rule in the reference. The docstring of each rule has any further conditions."""
     select: Callable[[Records, Evidence], Records]
     """Gets the missing records of one output that no earlier rule covers, and returns those that this rule covers."""
 

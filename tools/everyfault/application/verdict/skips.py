@@ -11,7 +11,7 @@ from everyfault.application.model.entries import Entry, Input
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.differences import MissingRecord
+    from everyfault.application.verdict.missing_records import MissingRecord
 
 
 class Skips:

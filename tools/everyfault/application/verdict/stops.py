@@ -17,8 +17,7 @@ from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.baseline import Baseline
-    from everyfault.application.verdict.differences import MissingRecord
-    from everyfault.application.verdict.fates import Fates
+    from everyfault.application.verdict.missing_records import Fates, MissingRecord
 
 _ERROR_WORDS = re.compile(r"error|exception|fatal|panic|out.?of.?range", re.IGNORECASE)
 

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from everyfault.application.verdict.comparison import ComparedRun
     from everyfault.application.verdict.differences import Change
     from everyfault.application.verdict.evidence import Evidence
-    from everyfault.application.verdict.fates import Fates
+    from everyfault.application.verdict.missing_records import Fates
 
 
 class NewRecords(NamedTuple):
