@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from everyfault.application.faults.situations.situation import Situation
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.runner import ApplicationRunner
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.cases.points import Case, Point
 
 _FENCING_ERROR = re.compile("PRODUCER_FENCED|INVALID_PRODUCER_EPOCH|FENCED_INSTANCE_ID|UNRELEASED_INSTANCE_ID")

@@ -24,7 +24,7 @@ from everyfault.process.client_result import format_failure, format_hints
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.differences import Comparison
 
 

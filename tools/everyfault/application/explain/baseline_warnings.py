@@ -22,7 +22,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
 
 _MIN_VISIBLE_SHARE = 0.25
 """The fraction of the input that must be visible in the output. Below it, most lost inputs would go unnoticed."""

@@ -21,7 +21,7 @@ from everyfault.cases.points import Point
 from kafkaproto.protocol.error_codes import ErrorCode
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.findings import Findings
     from everyfault.application.verdict.judge import Verdict
     from everyfault.cases.points import Case

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.output import shorten
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.differences import Change
     from everyfault.application.verdict.findings import Findings
 

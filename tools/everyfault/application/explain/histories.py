@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from everyfault.application.model.attempts import Attempt
     from everyfault.application.model.entries import Entry
     from everyfault.application.model.transfers import Commit, Fetch, Write
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.judge import Verdict
 
 _SAMPLE_SIZE = 50

@@ -28,7 +28,7 @@ from everyfault.cases.risks import NamedInput, Risk, RiskCode
 from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.judge import Verdict
 
 

@@ -14,7 +14,7 @@ from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.judge import Verdict
 
 _OCCASIONS = {

@@ -31,7 +31,7 @@ from kafkaproto.common.wording import format_count, format_list, format_names
 if TYPE_CHECKING:
     from everyfault.application.explain.remarks import Remark
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
 
 
 class Summary:

@@ -20,7 +20,7 @@ from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from mockcontroller.exchange.received import ReceivedRequest
 
 _FIRST_TOPIC_ORDER = 14

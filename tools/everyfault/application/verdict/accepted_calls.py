@@ -16,10 +16,10 @@ from everyfault.application.model.output import format_examples
 from everyfault.application.model.sources import ACCEPTED_CALLS
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.baseline import FaultFreeRuns
 
 
-def list_unaccepted_calls(ledger: Ledger, baseline: Baseline) -> list[Input]:
+def list_unaccepted_calls(ledger: Ledger, baseline: FaultFreeRuns) -> list[Input]:
     """Return the incoming calls that the service accepted in the baseline, but not in this run.
 
     Each returned call has the offset `NO_OFFSET`, which marks it as not accepted.
@@ -29,7 +29,7 @@ def list_unaccepted_calls(ledger: Ledger, baseline: Baseline) -> list[Input]:
     return [Input(ACCEPTED_CALLS, call.entry._replace(offset=NO_OFFSET)) for call in calls]
 
 
-def has_rejected_last_calls(ledger: Ledger, baseline: Baseline) -> bool:
+def has_rejected_last_calls(ledger: Ledger, baseline: FaultFreeRuns) -> bool:
     """Return whether the last two incoming calls have both failed, so that the service may never have recovered.
 
     One failed call is not enough, since a fault at the last write explains that failure.
@@ -43,7 +43,7 @@ def is_unaccepted(record: Input) -> bool:
     return record.topic == ACCEPTED_CALLS and record.entry.offset == NO_OFFSET
 
 
-def find_tracing_gap(baseline: Baseline) -> str | None:
+def find_tracing_gap(baseline: FaultFreeRuns) -> str | None:
     """Return the reason why the baseline cannot match each incoming call with its outputs, or ``None`` if it can."""
     calls = baseline.first.ledger.accepted_calls
     if not calls:
@@ -65,7 +65,7 @@ def find_tracing_gap(baseline: Baseline) -> str | None:
     return None
 
 
-def _shares_id(call: Input, baseline: Baseline) -> bool:
+def _shares_id(call: Input, baseline: FaultFreeRuns) -> bool:
     for source, link in baseline.call_links.items():
         inputs = baseline.traces.likely_indexes[source].list_inputs(list_fragments(call.entry, link.input_path))
         if any(record.topic != ACCEPTED_CALLS for record in inputs):
@@ -73,7 +73,7 @@ def _shares_id(call: Input, baseline: Baseline) -> bool:
     return False
 
 
-def _read_id(call: Input, baseline: Baseline) -> object:
+def _read_id(call: Input, baseline: FaultFreeRuns) -> object:
     """Return the id of an incoming call: the fragments of its printed line that the outputs repeat.
 
     The rest of the line may vary between runs, as a timestamp does.

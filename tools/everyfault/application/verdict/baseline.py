@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import math
 from collections import Counter
-from collections.abc import Callable
 from dataclasses import replace
-from functools import cache, cached_property
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from everyfault.application.model.calls import CallProfile, build_profile
@@ -18,9 +17,7 @@ from everyfault.application.model.links import Link, find_link, is_contradicted
 from everyfault.application.model.output import OutputDifference
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT, LINES, Outputs
 from everyfault.application.verdict.acknowledgements import Account
-from everyfault.application.verdict.comparison import ComparedRun
 from everyfault.application.verdict.last_values import compare_last_values, have_equal_last_values, list_last_values
-from everyfault.application.verdict.output_choice import choose_outputs
 from everyfault.application.verdict.request_items import join_items
 from everyfault.application.verdict.traces import Route, Traces, keep_if_certain
 from everyfault.cases.broker_apis import READ_APIS
@@ -32,19 +29,13 @@ _COMMIT_SAMPLE_SIZE = 2000
 """How many inputs are examined to find the size of a batch. Finding the commit of each input takes a search."""
 
 
-class Baseline:
+class FaultFreeRuns:
     """The two runs without faults, what they show about the application, and the settings for comparing other runs."""
 
-    def __init__(self, first: Ledger, second: Ledger, settings: DeliverySettings) -> None:
+    def __init__(self, first: Ledger, second: Ledger, settings: DeliverySettings, outputs: Outputs) -> None:
         self.settings = settings
-        self.varying_topics: list[str] = []
-        """The written topics that would be judged if both runs without faults had the same records in them."""
         self.has_named_topics = bool(first.outputs.topics)
-        self.outputs = first.outputs
-        if self.outputs.is_undecided:
-            self.outputs, self.varying_topics = choose_outputs(
-                first, second, settings, _build_agreement(first, second, settings)
-            )
+        self.outputs = outputs
         self.ledgers = (replace(first, outputs=self.outputs), replace(second, outputs=self.outputs))
         self._unjoined = tuple(map(Account, self.ledgers))
         """Both accounts with the pieces of the HTTP requests. The links found there decide which pieces are items."""
@@ -194,22 +185,6 @@ class Baseline:
         }
 
     @cached_property
-    def varying_outputs(self) -> list[str]:
-        """The judged outputs whose two runs without faults differ in their texts, and agree in their ids.
-
-        Such an output has a timestamp, for example, and is compared by its ids without an option.
-        """
-        settings = self.settings
-        if settings.ordered or settings.compares_ids:
-            return []
-        second = ComparedRun(self.second, self)
-        return [source for source in self.outputs.sources if self.is_traced(source) and second.varies(source)]
-
-    def ignores_texts(self, source: str) -> bool:
-        """Return whether a judged output is compared only by the ids of the inputs."""
-        return self.settings.compares_ids or source in self.varying_outputs
-
-    @cached_property
     def routes(self) -> set[Route]:
         """The distinct routes of the inputs in the first run without faults.
 
@@ -286,27 +261,3 @@ class Baseline:
 
     def _compares_last(self, source: str) -> bool:
         return self.settings.has_keyed_lines if source == LINES else self.settings.compares_last
-
-
-def _build_agreement(first: Ledger, second: Ledger, settings: DeliverySettings) -> Callable[[str], bool]:
-    """Return a function that tells whether the two runs without faults agree on a written topic.
-
-    The runs agree if they have the same records there, or the same ids in a topic that the application does not
-    read. Only such a topic can be judged.
-    """
-    outputs = Outputs(sorted({*first.other_topics, *second.other_topics}))
-    baseline = Baseline(replace(first, outputs=outputs), replace(second, outputs=outputs), settings)
-    compare_second = cache(lambda: ComparedRun(baseline.second, baseline))
-
-    def agree_on(topic: str) -> bool:
-        expected = baseline.first.outputs[topic]
-        if settings.compares_last:
-            return have_equal_last_values(expected, baseline.second.outputs[topic])
-        # A fault changes which inputs pass through a retry topic, and with which error.
-        if topic in first.fetched and topic in baseline.varying_outputs:
-            return False
-        if not expected or (settings.compares_ids and not baseline.is_traced(topic)):
-            return False
-        return not any(baseline.compare_texts(topic, baseline.second)) or compare_second().compare(topic).is_equal
-
-    return agree_on

@@ -2,21 +2,27 @@
 
 Where the link is certain, the ids of the inputs decide what is missing. Any other output is compared by its texts. An
 uncertain link then only suggests the inputs of the missing records, since it may match by chance.
+
+`Baseline` is in this module because it compares the second run without faults with the first, as a `ComparedRun`.
 """
 
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterator, Sequence
-from functools import cache
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from functools import cache, cached_property
 from typing import TYPE_CHECKING
 
 from everyfault.application.model.output import OutputDifference, mask_numbers
-from everyfault.application.model.sources import HTTP_OUTPUT
+from everyfault.application.model.sources import HTTP_OUTPUT, Outputs
 from everyfault.application.verdict.accepted_calls import list_unaccepted_calls
+from everyfault.application.verdict.baseline import FaultFreeRuns
 from everyfault.application.verdict.differences import Change, Comparison
 from everyfault.application.verdict.id_comparison import IdTerms, collect_elements, compare_ids, select_without_id
+from everyfault.application.verdict.last_values import have_equal_last_values
 from everyfault.application.verdict.missing_records import MissingRecord
+from everyfault.application.verdict.output_choice import choose_outputs
 from everyfault.application.verdict.replays import allow_for_replays
 from everyfault.application.verdict.rewordings import add_reworded_records
 from everyfault.application.verdict.traces import Traces
@@ -24,8 +30,62 @@ from everyfault.application.verdict.traces import Traces
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry, Input
     from everyfault.application.model.input_index import InputIndex
+    from everyfault.application.model.ledger import Ledger
+    from everyfault.application.model.settings import DeliverySettings
     from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.baseline import Baseline
+
+
+class Baseline(FaultFreeRuns):
+    """The runs without faults, and what a comparison of the two shows: which outputs to judge, and which ones vary."""
+
+    def __init__(self, first: Ledger, second: Ledger, settings: DeliverySettings) -> None:
+        self.varying_topics: list[str] = []
+        """The written topics that would be judged if both runs without faults had the same records in them."""
+        outputs = first.outputs
+        if outputs.is_undecided:
+            agree_on = _build_agreement(first, second, settings)
+            outputs, self.varying_topics = choose_outputs(first, second, settings, agree_on)
+        super().__init__(first, second, settings, outputs)
+
+    @cached_property
+    def varying_outputs(self) -> list[str]:
+        """The judged outputs whose two runs without faults differ in their texts, and agree in their ids.
+
+        Such an output has a timestamp, for example, and is compared by its ids without an option.
+        """
+        settings = self.settings
+        if settings.ordered or settings.compares_ids:
+            return []
+        second = ComparedRun(self.second, self)
+        return [source for source in self.outputs.sources if self.is_traced(source) and second.varies(source)]
+
+    def ignores_texts(self, source: str) -> bool:
+        """Return whether a judged output is compared only by the ids of the inputs."""
+        return self.settings.compares_ids or source in self.varying_outputs
+
+
+def _build_agreement(first: Ledger, second: Ledger, settings: DeliverySettings) -> Callable[[str], bool]:
+    """Return a function that tells whether the two runs without faults agree on a written topic.
+
+    The runs agree if they have the same records there, or the same ids in a topic that the application does not
+    read. Only such a topic can be judged.
+    """
+    outputs = Outputs(sorted({*first.other_topics, *second.other_topics}))
+    baseline = Baseline(replace(first, outputs=outputs), replace(second, outputs=outputs), settings)
+    compare_second = cache(lambda: ComparedRun(baseline.second, baseline))
+
+    def agree_on(topic: str) -> bool:
+        expected = baseline.first.outputs[topic]
+        if settings.compares_last:
+            return have_equal_last_values(expected, baseline.second.outputs[topic])
+        # A fault changes which inputs pass through a retry topic, and with which error.
+        if topic in first.fetched and topic in baseline.varying_outputs:
+            return False
+        if not expected or (settings.compares_ids and not baseline.is_traced(topic)):
+            return False
+        return not any(baseline.compare_texts(topic, baseline.second)) or compare_second().compare(topic).is_equal
+
+    return agree_on
 
 
 class ComparedRun:
@@ -51,7 +111,8 @@ class ComparedRun:
         if source == HTTP_OUTPUT and self.baseline.settings.forwards_http and comparison.unexpected:
             actual, expected = self.account.outputs[source], self.baseline.first.outputs[source]
             comparison = allow_for_replays(comparison, actual, expected, self.traces.indexes[source])
-        return add_reworded_records(source, comparison, self)
+        varies = source in self.baseline.varying_outputs
+        return add_reworded_records(source, comparison, self.account, self.baseline, self.traces, varies=varies)
 
     def varies(self, source: str) -> bool:
         """Return whether an output has other texts than in the baseline, but has each id as often as there.

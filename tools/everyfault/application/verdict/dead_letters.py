@@ -18,8 +18,7 @@ from everyfault.application.verdict.value_search import ValueSearch
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry, Input
     from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.baseline import Baseline
-    from everyfault.application.verdict.comparison import ComparedRun
+    from everyfault.application.verdict.comparison import Baseline, ComparedRun
     from everyfault.application.verdict.missing_records import MissingRecord
 
 

@@ -23,7 +23,7 @@ from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.cases.points import Case
 
 

@@ -21,7 +21,7 @@ from everyfault.cases.outcomes import Outcome
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.cases.points import Case
 
 

@@ -20,7 +20,9 @@ from everyfault.application.verdict.missing_records import MissingRecord
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.verdict.comparison import ComparedRun
+    from everyfault.application.verdict.acknowledgements import Account
+    from everyfault.application.verdict.baseline import FaultFreeRuns
+    from everyfault.application.verdict.traces import Traces
 
 _ESCAPE = re.compile(r"\\+(?:x..|u....|.)")
 _TOKEN = re.compile(r"[^\W_]{2,}")
@@ -80,26 +82,29 @@ class _Wording:
         }
 
 
-def add_reworded_records(source: str, comparison: Comparison, run: ComparedRun) -> Comparison:
+def add_reworded_records(
+    source: str, comparison: Comparison, account: Account, baseline: FaultFreeRuns, traces: Traces, *, varies: bool
+) -> Comparison:
     """Return the comparison of an output with a missing record for each input whose records have other words."""
     first_number = max((record.number + 1 for record in comparison.missing), default=0)
     missing_ids = {text for record in comparison.missing for text in record.ids}
-    records = [record for record in _find_rewordings(source, run) if missing_ids.isdisjoint(record.ids)]
+    rewordings = _find_rewordings(source, account, baseline, traces, varies=varies)
+    records = [record for record in rewordings if missing_ids.isdisjoint(record.ids)]
     numbered = [record._replace(number=number) for number, record in enumerate(records, first_number)]
     return comparison._replace(missing=[*comparison.missing, *numbered])
 
 
-def _find_rewordings(source: str, run: ComparedRun) -> Iterator[MissingRecord]:
-    baseline = run.baseline
-    index = run.traces.indexes[source]
-    bad_keys = run.ledger.input_log.bad_keys
-    varies = source in baseline.varying_outputs
+def _find_rewordings(
+    source: str, account: Account, baseline: FaultFreeRuns, traces: Traces, *, varies: bool
+) -> Iterator[MissingRecord]:
+    index = traces.indexes[source]
+    bad_keys = account.ledger.input_log.bad_keys
     if not index.has_link or baseline.settings.compares_ids or not (varies or bad_keys):
         return
     is_binary = is_binary_column([entry.value for entry in baseline.first.outputs[source] if entry.value])
     first = _Wording(baseline.first.outputs[source], index, is_binary=is_binary)
     second = _Wording(baseline.second.outputs[source], index, is_binary=is_binary)
-    actual = _Wording(run.account.outputs[source], index, is_binary=is_binary, bad_keys=bad_keys)
+    actual = _Wording(account.outputs[source], index, is_binary=is_binary, bad_keys=bad_keys)
     # A random word, such as the name of a worker, is the same in both runs for some ids by chance.
     random_words = first.collect_differences(second)
     for text, example in actual.examples.items():

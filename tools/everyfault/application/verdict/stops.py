@@ -16,7 +16,7 @@ from everyfault.application.verdict.callers import list_new_lines
 from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
     from everyfault.application.verdict.missing_records import Fates, MissingRecord
 
 _ERROR_WORDS = re.compile(r"error|exception|fatal|panic|out.?of.?range", re.IGNORECASE)

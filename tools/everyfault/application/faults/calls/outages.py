@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.application_process import ApplicationProcess
-    from everyfault.application.verdict.baseline import Baseline
+    from everyfault.application.verdict.comparison import Baseline
 
 _POLL_S = 0.1
 _LONGER_FACTOR = 5
