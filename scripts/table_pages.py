@@ -7,7 +7,7 @@ from collections.abc import Mapping
 from itertools import groupby
 from pathlib import Path
 
-from everyfault.application.verdict import rules as record_rules
+from everyfault.application.verdict.rulebook import rules as record_rules
 from kafkaproto import client
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.protocol.releases import known_metadata_versions

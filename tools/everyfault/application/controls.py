@@ -19,8 +19,8 @@ from everyfault.application.faults.situations.instances import Handover, SideByS
 from everyfault.application.faults.situations.unusual_input import InParts
 from everyfault.application.faults.table import find_class, list_faults
 from everyfault.application.model.copies import Copy
-from everyfault.application.verdict.judge import Verdict, judge_run
-from everyfault.application.verdict.stops import has_stopped_alive
+from everyfault.application.verdict.outcome.judge import Verdict, judge_run
+from everyfault.application.verdict.rulebook.stops import has_stopped_alive
 from everyfault.cases.outcomes import Outcome
 from everyfault.process.client_output import last_lines
 from everyfault.process.placeholders import INSTANCE
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from everyfault.application.faults.situations.situation import Situation
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.runner import ApplicationRunner
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import Case, Point
 
 _FENCING_ERROR = re.compile("PRODUCER_FENCED|INVALID_PRODUCER_EPOCH|FENCED_INSTANCE_ID|UNRELEASED_INSTANCE_ID")

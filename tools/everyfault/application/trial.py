@@ -26,9 +26,9 @@ from everyfault.application.run.runner import ApplicationRunner
 from everyfault.application.selection.case_selection import CaseSelection, add_pairs, select_command_cases
 from everyfault.application.selection.service_cases import select_service_cases
 from everyfault.application.subject.application import Application
-from everyfault.application.verdict.comparison import Baseline
-from everyfault.application.verdict.judge import Verdict, judge_run
-from everyfault.application.verdict.reruns import (
+from everyfault.application.verdict.comparison.compared_runs import Baseline
+from everyfault.application.verdict.outcome.judge import Verdict, judge_run
+from everyfault.application.verdict.outcome.reruns import (
     list_rewritten_losses,
     list_rewritten_outputs,
     may_skip_records,

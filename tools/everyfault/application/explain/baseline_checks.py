@@ -14,18 +14,18 @@ from everyfault.application.explain.progress import describe_responses
 from everyfault.application.explain.refused_versions import check_versions
 from everyfault.application.model.output import format_examples, shorten
 from everyfault.application.model.sources import LINES
-from everyfault.application.verdict.accepted_calls import find_tracing_gap
-from everyfault.application.verdict.comparison import ComparedRun
-from everyfault.application.verdict.findings import Findings, compare_with_baseline
-from everyfault.application.verdict.last_values import find_obstacle
-from everyfault.application.verdict.ordering import check_order_is_comparable
+from everyfault.application.verdict.comparison.accepted_calls import find_tracing_gap
+from everyfault.application.verdict.comparison.compared_runs import ComparedRun
+from everyfault.application.verdict.comparison.ordering import check_order_is_comparable
+from everyfault.application.verdict.outcome.findings import Findings, compare_with_baseline
+from everyfault.application.verdict.reference.last_values import find_obstacle
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_result import format_failure, format_hints
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.differences import Comparison
+    from everyfault.application.verdict.accounting.differences import Comparison
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 
 def check_baseline(baseline: Baseline) -> None:

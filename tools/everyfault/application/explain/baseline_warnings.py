@@ -12,17 +12,17 @@ from everyfault.application.model.fragments import decode_text
 from everyfault.application.model.output import format_examples, quote_text, shorten
 from everyfault.application.model.sources import name_outputs
 from everyfault.application.model.transfers import ACKS_ALL, READ_COMMITTED
-from everyfault.application.verdict.acknowledgements import RecordState
-from everyfault.application.verdict.last_values import find_obstacle, have_equal_last_values
-from everyfault.application.verdict.output_choice import is_state_topic
-from everyfault.application.verdict.value_search import ValueSearch
+from everyfault.application.verdict.accounting.acknowledgements import RecordState
+from everyfault.application.verdict.reference.last_values import find_obstacle, have_equal_last_values
+from everyfault.application.verdict.reference.output_choice import is_state_topic
+from everyfault.application.verdict.rulebook.value_search import ValueSearch
 from kafkaproto.common.wording import format_count, format_names
 from kafkaproto.protocol.api_keys import ApiKey
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.accounting.acknowledgements import Account
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _MIN_VISIBLE_SHARE = 0.25
 """The fraction of the input that must be visible in the output. Below it, most lost inputs would go unnoticed."""

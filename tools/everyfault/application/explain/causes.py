@@ -13,17 +13,17 @@ from everyfault.application.faults.table import list_faults, sort_faults
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT
 from everyfault.application.model.transfers import WriteState
-from everyfault.application.verdict.accepted_calls import is_unaccepted
-from everyfault.application.verdict.missing_records import Fate
-from everyfault.application.verdict.replays import is_deletion
+from everyfault.application.verdict.accounting.missing_records import Fate
+from everyfault.application.verdict.comparison.accepted_calls import is_unaccepted
+from everyfault.application.verdict.comparison.replays import is_deletion
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Point
 from kafkaproto.protocol.error_codes import ErrorCode
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.findings import Findings
-    from everyfault.application.verdict.judge import Verdict
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
+    from everyfault.application.verdict.outcome.findings import Findings
+    from everyfault.application.verdict.outcome.judge import Verdict
     from everyfault.cases.points import Case
 
 _GENERAL_CAUSES = {

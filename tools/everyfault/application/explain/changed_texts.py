@@ -13,9 +13,9 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.output import shorten
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.differences import Change
-    from everyfault.application.verdict.findings import Findings
+    from everyfault.application.verdict.accounting.differences import Change
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
+    from everyfault.application.verdict.outcome.findings import Findings
 
 COMPARE_IDS_ADVICE = (
     "each id has arrived, and only numbers or lines without an id differ; if those are times, serial numbers or "

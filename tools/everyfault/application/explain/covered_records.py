@@ -9,14 +9,14 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.verdict.missing_records import MissingRecord, count_missing
+from everyfault.application.verdict.accounting.missing_records import MissingRecord, count_missing
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.judge import Verdict
-    from everyfault.application.verdict.missing_records import Reason
+    from everyfault.application.verdict.accounting.missing_records import Reason
+    from everyfault.application.verdict.outcome.judge import Verdict
 
 
 class Sighting(NamedTuple):

@@ -13,15 +13,15 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.entries import Input
 from everyfault.application.model.transfers import WriteState
-from everyfault.application.verdict.comparison import ComparedRun
-from everyfault.application.verdict.missing_records import Fate
+from everyfault.application.verdict.accounting.missing_records import Fate
+from everyfault.application.verdict.comparison.compared_runs import ComparedRun
 
 if TYPE_CHECKING:
     from everyfault.application.model.attempts import Attempt
     from everyfault.application.model.entries import Entry
     from everyfault.application.model.transfers import Commit, Fetch, Write
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.judge import Verdict
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
+    from everyfault.application.verdict.outcome.judge import Verdict
 
 _SAMPLE_SIZE = 50
 """The maximum number of lost inputs whose histories are traced, since each one needs a search through the whole run."""

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.fragments import decode_text
 from everyfault.application.model.output import quote_text, shorten
 from everyfault.application.model.sources import ACCEPTED_CALLS
-from everyfault.application.verdict.accepted_calls import is_unaccepted
-from everyfault.application.verdict.missing_records import Fate, Fates
+from everyfault.application.verdict.accounting.missing_records import Fate, Fates
+from everyfault.application.verdict.comparison.accepted_calls import is_unaccepted
 from everyfault.cases.points import Point
 from everyfault.cases.risks import NamedInput
 from everyfault.process.secrets import hide_secrets

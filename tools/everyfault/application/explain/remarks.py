@@ -11,9 +11,9 @@ from everyfault.application.faults.table import list_faults
 from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.output import shorten
-from everyfault.application.verdict import rules
-from everyfault.application.verdict.acknowledgements import Account, RecordState
-from everyfault.application.verdict.stops import only_retries_bad_records
+from everyfault.application.verdict.accounting.acknowledgements import Account, RecordState
+from everyfault.application.verdict.rulebook import rules
+from everyfault.application.verdict.rulebook.stops import only_retries_bad_records
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Case, Point
 from everyfault.process.client_output import last_lines
@@ -21,8 +21,8 @@ from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.settings import DeliverySettings
-    from everyfault.application.verdict.findings import Findings
-    from everyfault.application.verdict.judge import Verdict
+    from everyfault.application.verdict.outcome.findings import Findings
+    from everyfault.application.verdict.outcome.judge import Verdict
     from everyfault.process.client_result import ClientResult
 
 

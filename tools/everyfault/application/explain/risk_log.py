@@ -20,16 +20,16 @@ from everyfault.application.explain.unconfirmed_losses import describe_unconfirm
 from everyfault.application.faults.calls.responses import LostCallResponse
 from everyfault.application.model.entries import Input
 from everyfault.application.model.ledger import Ledger
-from everyfault.application.verdict import rules
-from everyfault.application.verdict.missing_records import Fate, Fates
+from everyfault.application.verdict.accounting.missing_records import Fate, Fates
+from everyfault.application.verdict.rulebook import rules
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import DEPENDENCY_APIS, Case, format_case
 from everyfault.cases.risks import NamedInput, Risk, RiskCode
 from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.judge import Verdict
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
+    from everyfault.application.verdict.outcome.judge import Verdict
 
 
 class RiskLog:

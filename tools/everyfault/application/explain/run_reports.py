@@ -20,10 +20,10 @@ from everyfault.application.explain.steps import describe_failed_step
 from everyfault.application.explain.timeline import describe_timeline
 from everyfault.application.faults.table import describe_case, list_faults
 from everyfault.application.model.output import format_examples
-from everyfault.application.verdict import rules
-from everyfault.application.verdict.acknowledgements import Account, RecordState
-from everyfault.application.verdict.judge import Verdict, judge_run
-from everyfault.application.verdict.missing_records import Fate, count_missing
+from everyfault.application.verdict.accounting.acknowledgements import Account, RecordState
+from everyfault.application.verdict.accounting.missing_records import Fate, count_missing
+from everyfault.application.verdict.outcome.judge import Verdict, judge_run
+from everyfault.application.verdict.rulebook import rules
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import NO_FAULT, Case, Injection, Point
 from everyfault.report.results import Delivery, Result
@@ -31,8 +31,8 @@ from kafkaproto.common.wording import format_count, format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.findings import Findings
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
+    from everyfault.application.verdict.outcome.findings import Findings
 
 
 class RunReport(NamedTuple):

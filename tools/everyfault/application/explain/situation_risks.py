@@ -6,16 +6,16 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.explain.inputs import MAX_NAMED_INPUTS, describe_record
 from everyfault.application.explain.remarks import describe_failure
-from everyfault.application.verdict.missing_records import Fate
-from everyfault.application.verdict.stops import find_new_error
+from everyfault.application.verdict.accounting.missing_records import Fate
+from everyfault.application.verdict.rulebook.stops import find_new_error
 from everyfault.cases.risks import RiskCode
 from everyfault.process.client_output import last_lines
 from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.judge import Verdict
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
+    from everyfault.application.verdict.outcome.judge import Verdict
 
 _OCCASIONS = {
     RiskCode.EXPIRED_OFFSET: "once retention has passed its offset",

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from everyfault.application.verdict.missing_records import Fate
+from everyfault.application.verdict.accounting.missing_records import Fate
 from everyfault.cases.outcomes import Outcome
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.judge import Verdict
+    from everyfault.application.verdict.outcome.judge import Verdict
 
 
 def describe_failed_step(verdict: Verdict) -> Iterator[str]:

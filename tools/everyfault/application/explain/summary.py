@@ -18,8 +18,8 @@ from everyfault.application.model.omissions import Omission
 from everyfault.application.model.sources import name_outputs
 from everyfault.application.selection.case_selection import CaseSelection
 from everyfault.application.selection.samples import APIS_WITH_LAST_REQUEST
-from everyfault.application.verdict.findings import check_acknowledgements
-from everyfault.application.verdict.output_choice import is_state_topic
+from everyfault.application.verdict.outcome.findings import check_acknowledgements
+from everyfault.application.verdict.reference.output_choice import is_state_topic
 from everyfault.cases.broker_apis import CONSUMER_APIS
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import ALL_FAULTS, Case, format_case, number_requests
@@ -31,7 +31,7 @@ from kafkaproto.common.wording import format_count, format_list, format_names
 if TYPE_CHECKING:
     from everyfault.application.explain.remarks import Remark
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 
 class Summary:

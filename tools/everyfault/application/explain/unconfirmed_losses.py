@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.explain.inputs import MAX_NAMED_CASES, MAX_NAMED_INPUTS, describe_record
 from everyfault.application.model.output import format_examples, quote_text, shorten
-from everyfault.application.verdict import rules
-from everyfault.application.verdict.stops import has_stopped_alive
+from everyfault.application.verdict.rulebook import rules
+from everyfault.application.verdict.rulebook.stops import has_stopped_alive
 from everyfault.cases.risks import RiskCode
 from kafkaproto.common.wording import format_count, format_list
 

@@ -16,7 +16,7 @@ from everyfault.application.model.omissions import Omission
 from everyfault.cases.fault_specs import BROKER_FAULTS
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import Injection
     from everyfault.report.results import Result
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
     from everyfault.application.run.run_state import Trigger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from mockcontroller.node.plan import Plan
 
 _WITH_DELAY = re.compile(r"(?P<action>\S+)\s+delay=(?P<seconds>\S*)")

@@ -13,14 +13,14 @@ from everyfault.application.faults.mock_triggers import WatchedRequest, add_to_m
 from everyfault.application.model.omissions import Omission
 from everyfault.application.observe.traffic import Traffic
 from everyfault.application.run.run_context import RunContext
-from everyfault.application.verdict.output_choice import is_state_topic, list_side_topics
+from everyfault.application.verdict.reference.output_choice import is_state_topic, list_side_topics
 from everyfault.cases.points import Point
 from kafkaproto.common.wording import format_list
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from mockcontroller.exchange.received import ReceivedRequest
 
 _FIRST_TOPIC_ORDER = 14

@@ -15,7 +15,7 @@ from everyfault.cases.points import BaselineRequest, Case, Point, format_case
 from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from mockcontroller.node.plan import Plan
 
 

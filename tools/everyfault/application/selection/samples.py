@@ -16,7 +16,7 @@ from mockcontroller.exchange.fetch_sessions import only_closes_session
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from mockcontroller.exchange.received import ReceivedRequest
 
 APIS_WITH_LAST_REQUEST = ("Produce", "OffsetCommit", "EndTxn")

@@ -29,7 +29,7 @@ from kafkaproto.common.command_options import OptionError
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.node.plan import Plan
 

@@ -14,7 +14,7 @@ from everyfault.cases.points import CALL_APIS, BaselineRequest, Point
 if TYPE_CHECKING:
     from everyfault.application.model.calls import CallProfile
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 MAX_CALLS_OF_RECORD = 6
 """The maximum number of dependency calls for a single record that each get a case of their own."""

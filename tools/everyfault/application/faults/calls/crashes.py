@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from everyfault.application.model.calls import CallProfile
     from everyfault.application.run.application_process import ApplicationProcess
     from everyfault.application.run.dependencies.endpoint import CallTrigger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _MAX_SLOW_CALLS = 2
 """The maximum number of default ``slow-call`` cases.

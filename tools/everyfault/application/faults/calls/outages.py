@@ -12,14 +12,14 @@ from everyfault.application.faults.calls.interruptions import Interruption
 from everyfault.application.faults.calls.stored_output import CommitWatch
 from everyfault.application.model.omissions import Omission
 from everyfault.application.run.run_context import Hold, RunContext
-from everyfault.application.verdict.value_search import ValueSearch
+from everyfault.application.verdict.rulebook.value_search import ValueSearch
 from everyfault.cases.points import BaselineRequest, Point
 
 if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.application_process import ApplicationProcess
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _POLL_S = 0.1
 _LONGER_FACTOR = 5

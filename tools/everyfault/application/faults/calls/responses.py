@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage
     from everyfault.application.model.calls import Call, CallProfile
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _UNAVAILABLE_FORM = re.compile(r"http-503(?:\s+route=(?P<route>\S+))?")
 _MAX_ROUTES = 6

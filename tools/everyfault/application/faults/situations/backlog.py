@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from everyfault.application.model.copies import Copy
     from everyfault.application.run.run_context import RunContext
     from everyfault.application.subject.input_copies import CopyError
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import BaselineRequest
 
 MAX_RECORDS = 50_000

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _RUN_COUNT = 2
 """The number of runs in a backlog case: the control with one copy of each record, and the backlog itself."""

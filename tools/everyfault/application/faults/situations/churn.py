@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from everyfault.application.model.entries import Partition
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _DELAY_S = 0.5
 """The delay of each request, which makes a move hit the client's recovery from the previous move."""

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from everyfault.application.model.fragments import FragmentPath
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 DEFAULT_RECORDS = 1500
 """The default number of copies. This exceeds the common limits of a poll (500 records) and of a queue (1,000)."""

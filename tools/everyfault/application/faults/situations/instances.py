@@ -29,7 +29,7 @@ from everyfault.cases.broker_apis import JOIN_APIS
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.faults.fault import Fault
 

@@ -17,7 +17,7 @@ from everyfault.application.run.staging import Progress
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Partition
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _COMMIT_APIS = ("OffsetCommit", "TxnOffsetCommit")
 

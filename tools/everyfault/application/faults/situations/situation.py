@@ -16,7 +16,7 @@ from everyfault.application.run.staging import Progress
 from everyfault.cases.points import INPUT_API, BaselineRequest, Point
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 
 class NotMetError(Exception):

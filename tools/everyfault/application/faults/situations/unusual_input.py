@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.run.run_context import RunContext
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 
 class _UnusualInput(Situation):

@@ -13,13 +13,13 @@ from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.model.entries import count_texts
-from everyfault.application.verdict.value_search import ValueSearch
+from everyfault.application.verdict.rulebook.value_search import ValueSearch
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry, Input
-    from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.comparison import Baseline, ComparedRun
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.acknowledgements import Account
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
+    from everyfault.application.verdict.comparison.compared_runs import Baseline, ComparedRun
 
 
 class LetterKind(enum.IntEnum):

@@ -16,23 +16,28 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.model.output import OutputDifference, mask_numbers
 from everyfault.application.model.sources import HTTP_OUTPUT, Outputs
-from everyfault.application.verdict.accepted_calls import list_unaccepted_calls
-from everyfault.application.verdict.baseline import FaultFreeRuns
-from everyfault.application.verdict.differences import Change, Comparison
-from everyfault.application.verdict.id_comparison import IdTerms, collect_elements, compare_ids, select_without_id
-from everyfault.application.verdict.last_values import have_equal_last_values
-from everyfault.application.verdict.missing_records import MissingRecord
-from everyfault.application.verdict.output_choice import choose_outputs
-from everyfault.application.verdict.replays import allow_for_replays
-from everyfault.application.verdict.rewordings import add_reworded_records
-from everyfault.application.verdict.traces import Traces
+from everyfault.application.verdict.accounting.differences import Change, Comparison
+from everyfault.application.verdict.accounting.missing_records import MissingRecord
+from everyfault.application.verdict.accounting.traces import Traces
+from everyfault.application.verdict.comparison.accepted_calls import list_unaccepted_calls
+from everyfault.application.verdict.comparison.id_comparison import (
+    IdTerms,
+    collect_elements,
+    compare_ids,
+    select_without_id,
+)
+from everyfault.application.verdict.comparison.replays import allow_for_replays
+from everyfault.application.verdict.comparison.rewordings import add_reworded_records
+from everyfault.application.verdict.reference.fault_free_runs import FaultFreeRuns
+from everyfault.application.verdict.reference.last_values import have_equal_last_values
+from everyfault.application.verdict.reference.output_choice import choose_outputs
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry, Input
     from everyfault.application.model.input_index import InputIndex
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.model.settings import DeliverySettings
-    from everyfault.application.verdict.acknowledgements import Account
+    from everyfault.application.verdict.accounting.acknowledgements import Account
 
 
 class Baseline(FaultFreeRuns):

@@ -16,7 +16,7 @@ from everyfault.application.model.http_records import name_route
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.verdict.differences import Change, Comparison
+    from everyfault.application.verdict.accounting.differences import Change, Comparison
 
 
 def allow_for_replays(

@@ -16,7 +16,7 @@ from everyfault.application.model.output import format_examples
 from everyfault.application.model.sources import ACCEPTED_CALLS
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.baseline import FaultFreeRuns
+    from everyfault.application.verdict.reference.fault_free_runs import FaultFreeRuns
 
 
 def list_unaccepted_calls(ledger: Ledger, baseline: FaultFreeRuns) -> list[Input]:

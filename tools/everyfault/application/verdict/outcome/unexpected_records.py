@@ -10,14 +10,14 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.model.entries import count_texts
-from everyfault.application.verdict import rules
-from everyfault.application.verdict.changes import AllowedChanges, find_allowed_changes, select_altered
+from everyfault.application.verdict.rulebook import rules
+from everyfault.application.verdict.rulebook.changes import AllowedChanges, find_allowed_changes, select_altered
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.differences import Change
-    from everyfault.application.verdict.evidence import Evidence
-    from everyfault.application.verdict.missing_records import Fates
+    from everyfault.application.verdict.accounting.differences import Change
+    from everyfault.application.verdict.accounting.missing_records import Fates
+    from everyfault.application.verdict.comparison.compared_runs import ComparedRun
+    from everyfault.application.verdict.rulebook.evidence import Evidence
 
 
 class NewRecords(NamedTuple):

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.ledger import Ledger
-from everyfault.application.verdict.callers import list_new_lines
+from everyfault.application.verdict.rulebook.callers import list_new_lines
 from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import Baseline
-    from everyfault.application.verdict.missing_records import Fates, MissingRecord
+    from everyfault.application.verdict.accounting.missing_records import Fates, MissingRecord
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 _ERROR_WORDS = re.compile(r"error|exception|fatal|panic|out.?of.?range", re.IGNORECASE)
 

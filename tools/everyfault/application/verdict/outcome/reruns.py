@@ -12,16 +12,16 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.entries import count_texts
 from everyfault.application.model.ledger import Ledger
-from everyfault.application.verdict.findings import compare_with_baseline
-from everyfault.application.verdict.judge import Verdict, has_endless_fault
-from everyfault.application.verdict.missing_records import Fate
-from everyfault.application.verdict.stops import only_retries_bad_records
+from everyfault.application.verdict.accounting.missing_records import Fate
+from everyfault.application.verdict.outcome.findings import compare_with_baseline
+from everyfault.application.verdict.outcome.judge import Verdict, has_endless_fault
+from everyfault.application.verdict.rulebook.stops import only_retries_bad_records
 from everyfault.cases.broker_apis import CONSUMER_APIS
 from everyfault.cases.outcomes import Outcome
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.accounting.acknowledgements import Account
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import Case
 
 

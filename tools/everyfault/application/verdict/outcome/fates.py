@@ -5,14 +5,14 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
-from everyfault.application.verdict.missing_records import Fate, Fates
-from everyfault.application.verdict.value_search import ValueSearch
+from everyfault.application.verdict.accounting.missing_records import Fate, Fates
+from everyfault.application.verdict.rulebook.value_search import ValueSearch
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
-    from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.evidence import Evidence
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.acknowledgements import Account
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
+    from everyfault.application.verdict.rulebook.evidence import Evidence
 
 
 _RANKS = {fate: rank for rank, fate in enumerate(Fate)}

@@ -6,17 +6,17 @@ from collections.abc import Mapping, Sequence
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from everyfault.application.verdict.dead_letters import DeadLetters, LetterClaims
-from everyfault.application.verdict.differences import Comparison
-from everyfault.application.verdict.missing_records import MissingRecord, count_missing
-from everyfault.application.verdict.passes import Passes
-from everyfault.application.verdict.skips import Skips
-from everyfault.application.verdict.stops import find_stop_risk
+from everyfault.application.verdict.accounting.differences import Comparison
+from everyfault.application.verdict.accounting.missing_records import MissingRecord, count_missing
+from everyfault.application.verdict.rulebook.dead_letters import DeadLetters, LetterClaims
+from everyfault.application.verdict.rulebook.passes import Passes
+from everyfault.application.verdict.rulebook.skips import Skips
+from everyfault.application.verdict.rulebook.stops import find_stop_risk
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import ComparedRun
+    from everyfault.application.verdict.comparison.compared_runs import ComparedRun
     from everyfault.cases.points import Case
 
 

@@ -14,7 +14,7 @@ from everyfault.application.model.output import NUMBER, mask_numbers
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import Case
 
 _CLIENT_LOG_LINE = re.compile(r"%[0-7]\|[0-9.]+\|[A-Z]+\|.*")

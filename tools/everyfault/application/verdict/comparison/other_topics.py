@@ -13,13 +13,13 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyfault.application.model.entries import Entry, count_texts
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.transfers import WriteState
-from everyfault.application.verdict.acknowledgements import RecordState
-from everyfault.application.verdict.id_comparison import IdTerms, compare_ids, select_without_id
-from everyfault.application.verdict.output_choice import is_state_topic
+from everyfault.application.verdict.accounting.acknowledgements import RecordState
+from everyfault.application.verdict.comparison.id_comparison import IdTerms, compare_ids, select_without_id
+from everyfault.application.verdict.reference.output_choice import is_state_topic
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
+    from everyfault.application.verdict.comparison.compared_runs import ComparedRun
 
 
 class Shortfall(NamedTuple):

@@ -10,8 +10,8 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.entries import Entry, Input
 
 if TYPE_CHECKING:
-    from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
+    from everyfault.application.verdict.comparison.compared_runs import ComparedRun
 
 
 class Skips:

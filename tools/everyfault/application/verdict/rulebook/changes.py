@@ -19,9 +19,9 @@ from everyfault.application.model.output import mask_numbers
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.differences import Change
-    from everyfault.application.verdict.evidence import Evidence
+    from everyfault.application.verdict.accounting.differences import Change
+    from everyfault.application.verdict.comparison.compared_runs import ComparedRun
+    from everyfault.application.verdict.rulebook.evidence import Evidence
 
 _SAMPLE_SIZE = 500
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
 
 
 class Change(NamedTuple):

@@ -30,12 +30,12 @@ from collections.abc import Callable, Collection, Iterable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from everyfault.application.verdict.callers import is_default_rejection, may_have_told_caller
-from everyfault.application.verdict.changes import find_untraced_change
-from everyfault.application.verdict.dead_letters import LetterKind
-from everyfault.application.verdict.missing_records import Fate, Reason
-from everyfault.application.verdict.output_choice import is_state_topic
-from everyfault.application.verdict.stops import (
+from everyfault.application.verdict.accounting.missing_records import Fate, Reason
+from everyfault.application.verdict.reference.output_choice import is_state_topic
+from everyfault.application.verdict.rulebook.callers import is_default_rejection, may_have_told_caller
+from everyfault.application.verdict.rulebook.changes import find_untraced_change
+from everyfault.application.verdict.rulebook.dead_letters import LetterKind
+from everyfault.application.verdict.rulebook.stops import (
     has_stopped_alive,
     has_stopped_without_offsets,
     may_hold_committed_record,
@@ -44,8 +44,8 @@ from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Input
-    from everyfault.application.verdict.evidence import Evidence
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
+    from everyfault.application.verdict.rulebook.evidence import Evidence
 
     Records = Sequence[MissingRecord]
 

@@ -14,15 +14,15 @@ from typing import TYPE_CHECKING
 from everyfault.application.model.binary_texts import find_sized_texts
 from everyfault.application.model.fragments import is_binary_column
 from everyfault.application.model.input_log import quotes_bad_record
-from everyfault.application.verdict.differences import Comparison
-from everyfault.application.verdict.missing_records import MissingRecord
+from everyfault.application.verdict.accounting.differences import Comparison
+from everyfault.application.verdict.accounting.missing_records import MissingRecord
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry
     from everyfault.application.model.input_index import InputIndex
-    from everyfault.application.verdict.acknowledgements import Account
-    from everyfault.application.verdict.baseline import FaultFreeRuns
-    from everyfault.application.verdict.traces import Traces
+    from everyfault.application.verdict.accounting.acknowledgements import Account
+    from everyfault.application.verdict.accounting.traces import Traces
+    from everyfault.application.verdict.reference.fault_free_runs import FaultFreeRuns
 
 _ESCAPE = re.compile(r"\\+(?:x..|u....|.)")
 _TOKEN = re.compile(r"[^\W_]{2,}")

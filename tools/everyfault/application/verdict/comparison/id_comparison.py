@@ -27,8 +27,8 @@ from typing import TYPE_CHECKING, NamedTuple
 from everyfault.application.model.fragments import iter_fragments
 from everyfault.application.model.input_index import InputIndex, Mention
 from everyfault.application.model.output import mask_numbers, quote_text
-from everyfault.application.verdict.differences import Change, Comparison
-from everyfault.application.verdict.missing_records import MissingRecord
+from everyfault.application.verdict.accounting.differences import Change, Comparison
+from everyfault.application.verdict.accounting.missing_records import MissingRecord
 
 if TYPE_CHECKING:
     from everyfault.application.model.entries import Entry

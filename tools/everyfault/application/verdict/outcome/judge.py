@@ -8,17 +8,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.verdict.acknowledgements import Account
-from everyfault.application.verdict.callers import is_default_rejection
-from everyfault.application.verdict.findings import Findings, check_acknowledgements, compare_with_baseline
-from everyfault.application.verdict.stops import is_stuck_at_gap, only_retries_bad_records
+from everyfault.application.verdict.accounting.acknowledgements import Account
+from everyfault.application.verdict.outcome.findings import Findings, check_acknowledgements, compare_with_baseline
+from everyfault.application.verdict.rulebook.callers import is_default_rejection
+from everyfault.application.verdict.rulebook.stops import is_stuck_at_gap, only_retries_bad_records
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Case
 from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 
 class Verdict(NamedTuple):

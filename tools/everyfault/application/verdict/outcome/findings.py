@@ -7,23 +7,23 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.model.output import OutputDifference
-from everyfault.application.verdict import rules
-from everyfault.application.verdict.accepted_calls import has_rejected_last_calls
-from everyfault.application.verdict.acknowledgements import Account, RecordState
-from everyfault.application.verdict.comparison import ComparedRun
-from everyfault.application.verdict.differences import Change
-from everyfault.application.verdict.evidence import Evidence
-from everyfault.application.verdict.fates import assign_fates
-from everyfault.application.verdict.missing_records import Fate, Fates, MissingRecord, count_missing
-from everyfault.application.verdict.ordering import describe_order_changes, split_by_id
-from everyfault.application.verdict.other_topics import find_shortfalls
-from everyfault.application.verdict.stops import only_retries_bad_records
-from everyfault.application.verdict.unexpected_records import judge_new_records
+from everyfault.application.verdict.accounting.acknowledgements import Account, RecordState
+from everyfault.application.verdict.accounting.differences import Change
+from everyfault.application.verdict.accounting.missing_records import Fate, Fates, MissingRecord, count_missing
+from everyfault.application.verdict.comparison.accepted_calls import has_rejected_last_calls
+from everyfault.application.verdict.comparison.compared_runs import ComparedRun
+from everyfault.application.verdict.comparison.ordering import describe_order_changes, split_by_id
+from everyfault.application.verdict.comparison.other_topics import find_shortfalls
+from everyfault.application.verdict.outcome.fates import assign_fates
+from everyfault.application.verdict.outcome.unexpected_records import judge_new_records
+from everyfault.application.verdict.rulebook import rules
+from everyfault.application.verdict.rulebook.evidence import Evidence
+from everyfault.application.verdict.rulebook.stops import only_retries_bad_records
 from everyfault.cases.risks import RiskCode
 
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
-    from everyfault.application.verdict.comparison import Baseline
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import Case
 
 

@@ -16,10 +16,14 @@ from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.links import Link, find_link, is_contradicted
 from everyfault.application.model.output import OutputDifference
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT, LINES, Outputs
-from everyfault.application.verdict.acknowledgements import Account
-from everyfault.application.verdict.last_values import compare_last_values, have_equal_last_values, list_last_values
-from everyfault.application.verdict.request_items import join_items
-from everyfault.application.verdict.traces import Route, Traces, keep_if_certain
+from everyfault.application.verdict.accounting.acknowledgements import Account
+from everyfault.application.verdict.accounting.traces import Route, Traces, keep_if_certain
+from everyfault.application.verdict.reference.last_values import (
+    compare_last_values,
+    have_equal_last_values,
+    list_last_values,
+)
+from everyfault.application.verdict.reference.request_items import join_items
 from everyfault.cases.broker_apis import READ_APIS
 
 if TYPE_CHECKING:

@@ -11,14 +11,14 @@ from collections.abc import Iterator
 from functools import cached_property
 from typing import TYPE_CHECKING
 
-from everyfault.application.verdict.missing_records import count_missing
+from everyfault.application.verdict.accounting.missing_records import count_missing
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from everyfault.application.model.entries import Input, Partition
-    from everyfault.application.verdict.comparison import ComparedRun
-    from everyfault.application.verdict.missing_records import MissingRecord
+    from everyfault.application.verdict.accounting.missing_records import MissingRecord
+    from everyfault.application.verdict.comparison.compared_runs import ComparedRun
 
 
 class Passes:
