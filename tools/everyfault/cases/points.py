@@ -55,7 +55,7 @@ def number_requests(requests: Iterable[ReceivedRequest]) -> Iterator[Point]:
 class Injection(NamedTuple):
     """A fault at a point. ``fault`` is the user's text, and ``words`` are the parameters for the mock.
 
-    With real brokers, each fault has a subclass in ``delivery.faults``.
+    With real brokers, each fault has a subclass in ``application.faults``.
     """
 
     fault: str

@@ -1,6 +1,6 @@
 """Groups the missing records of a run by the rule that covers them, for use in the report.
 
-A rule of `verdict.rules` *covers* a missing record if it gives a reason why the record does not make the case wrong.
+A rule of the `rulebook` *covers* a missing record if it gives a reason why the record does not make the case wrong.
 """
 
 from __future__ import annotations

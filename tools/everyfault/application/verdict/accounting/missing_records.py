@@ -67,7 +67,7 @@ class MissingRecord(NamedTuple):
     other_word: str | None = None
     """A word in which ``substitute`` differs from the usual records of the input, if that is the reason for doubt."""
     rule: Reason | None = None
-    """The first rule in `rules` that covers this record, or ``None`` if no rule does."""
+    """The first rule in `rulebook.rules` that covers this record, or ``None`` if no rule does."""
 
     @property
     def origin(self) -> Input | None:

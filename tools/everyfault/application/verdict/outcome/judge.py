@@ -1,7 +1,7 @@
 """Gives a run its outcome, and decides whether that outcome is wrong.
 
-The table in `rules` decides whether a missing record is wrong. This module adds how the application has ended, and the
-records that are unexpected, reordered or duplicated.
+The table in `rulebook.rules` decides whether a missing record is wrong. This module adds how the application has ended,
+and the records that are unexpected, reordered or duplicated.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A record is *missing* if an output has the record in the two runs without faults, and lacks it in the judged run. The
 table sees only the records that the comparison has found missing. The comparison has its own reasons to accept an
-absent record, for example if the record's inputs are in other batches. The docstring of the package lists them.
+absent record, for example if the record's inputs are in other batches. The docstring of `verdict` lists them.
 
 An output has a *certain link* if its records repeat an id of their inputs, such as an order number. The input of a
 missing record is then *known*, and the record is missing if its id does not arrive, however the ids are batched. In any
