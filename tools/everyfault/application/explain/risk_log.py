@@ -28,6 +28,7 @@ from everyfault.cases.risks import NamedInput, Risk, RiskCode
 from kafkaproto.common.wording import format_count, format_list, format_names
 
 if TYPE_CHECKING:
+    from everyfault.application.verdict.accounting.missing_records import Reason
     from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.application.verdict.outcome.judge import Verdict
 
@@ -136,7 +137,7 @@ class RiskLog:
             return [sighting for sighting in sightings if sighting.case_name not in self._lossy_names]
         return sightings
 
-    def _list_rules(self, code: RiskCode) -> list[rules.Rule]:
+    def _list_rules(self, code: RiskCode) -> list[Reason]:
         return [sighting.rule for sighting in self._select_sightings(code)]
 
     def _name_inputs(self, code: RiskCode) -> list[NamedInput]:
@@ -165,7 +166,7 @@ class RiskLog:
     def _format_cases(self, code: RiskCode) -> str:
         return format_list(self._case_names[code], MAX_NAMED_CASES)
 
-    def _format_cases_of(self, rule: rules.Rule) -> str:
+    def _format_cases_of(self, rule: Reason) -> str:
         names = dict.fromkeys(sighting.case_name for sighting in self._sightings if sighting.rule is rule)
         return format_list(list(names), MAX_NAMED_CASES)
 

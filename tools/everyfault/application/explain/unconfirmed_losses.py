@@ -15,12 +15,13 @@ from kafkaproto.common.wording import format_count, format_list
 
 if TYPE_CHECKING:
     from everyfault.application.explain.covered_records import Sighting
+    from everyfault.application.verdict.accounting.missing_records import Reason
 
 _Sightings = Sequence["Sighting"]
 
 
 class _Occasion(NamedTuple):
-    rule: rules.Rule
+    rule: Reason
     has_second_instance: bool
     has_copies: bool
     has_stopped: bool
