@@ -3,13 +3,16 @@
 import uuid
 
 from everyfault.application.faults.syntax import DeliverySpec
+from everyfault.application.model.attempts import Attempt
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.http_records import split_request
-from everyfault.application.model.ledger import Attempt, Entry, Ledger, TopicLog, Write, WriteState
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.output import OutputReader
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.model.sources import Outputs
-from everyfault.application.verdict.baseline import Baseline
+from everyfault.application.model.transfers import TopicLog, Write, WriteState
+from everyfault.application.verdict.comparison.compared_runs import Baseline
 from everyfault.cases.fault_specs import build_cases
 from everyfault.cases.points import BaselineRequest, Point
 from everyfault.process.client_result import ClientResult

@@ -12,7 +12,7 @@ from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.http_records import name_route, split_request
 from everyfault.application.model.sources import Outputs
 from everyfault.application.selection.service_cases import select_service_cases
-from everyfault.application.verdict.judge import judge_run
+from everyfault.application.verdict.outcome.judge import judge_run
 from everyfault.cases.points import format_case
 from everyfault.modes import build_settings
 from everyfault.report.redaction import Redactor

@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.fragments import iter_fragments, iter_tokens, list_fragments
-from everyfault.application.model.ledger import Entry
 
 UUID = b"550e8400-e29b-4123-a716-446655440000"
 EMAIL_OF_25 = b"2alice.johnson@example.com"

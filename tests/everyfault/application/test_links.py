@@ -2,8 +2,8 @@
 
 import pytest
 
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.input_index import InputIndex
-from everyfault.application.model.ledger import Entry, Input
 from everyfault.application.model.links import find_link
 from kafkaproto.records import Header
 

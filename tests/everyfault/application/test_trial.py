@@ -4,10 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import ServiceStop, StopReason, WriteState
 from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.run.run_context import Hold
 from everyfault.command.progress import show_progress
 from everyfault.process.placeholders import OUTPUT_TOPIC

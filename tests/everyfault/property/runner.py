@@ -4,12 +4,14 @@ from dataclasses import replace
 from itertools import chain
 from random import Random
 
+from everyfault.application.model.attempts import SecondInstanceLog
 from everyfault.application.model.calls import Call, CallLog, Phase
 from everyfault.application.model.dependencies import parse_dependencies
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import Entry, Input, SecondInstanceLog, TopicLog, Write, WriteState
 from everyfault.application.model.sources import ACCEPTED_CALLS, Outputs
+from everyfault.application.model.transfers import TopicLog, Write, WriteState
 from everyfault.application.run.skips import find_skipped_records
 from everyfault.process.client_result import ClientResult
 from everyfault.process.placeholders import INPUT_TOPIC

@@ -4,7 +4,7 @@ from collections import defaultdict
 from typing import NamedTuple
 
 from everyfault.application.model.arrival import Arrival
-from everyfault.application.model.ledger import ServiceStop, StopReason
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from tests.everyfault.application.runs import build_attempt
 from tests.everyfault.property.applications import DEAD_LETTERS, INPUT_COUNT, find_original
 

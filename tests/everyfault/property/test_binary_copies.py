@@ -9,8 +9,8 @@ from functools import partial
 
 import pytest
 
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.input_index import InputIndex
-from everyfault.application.model.ledger import Entry, Input
 from everyfault.application.model.links import find_link
 from everyfault.application.model.output import quote_text
 from everyfault.application.subject.input_copies import copy_inputs

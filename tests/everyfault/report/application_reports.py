@@ -3,7 +3,7 @@
 from itertools import count
 
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import Commit, Fetch
+from everyfault.application.model.transfers import Commit, Fetch
 from everyfault.cases.points import Point
 from everyfault.cases.risks import Risk, RiskCode
 from everyfault.process.placeholders import INPUT_TOPIC

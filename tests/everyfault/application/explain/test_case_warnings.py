@@ -5,7 +5,7 @@ from everyfault.application.explain.case_warnings import CaseWarnings
 from everyfault.application.explain.progress import describe_progress
 from everyfault.application.explain.remarks import Remark
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import Commit
+from everyfault.application.model.transfers import Commit
 from everyfault.cases.points import Point
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import build_baseline, build_case, build_entries, build_run

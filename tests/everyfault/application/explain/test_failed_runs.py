@@ -4,7 +4,7 @@ import pytest
 
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.failed_runs import check_run
-from everyfault.application.model.ledger import ServiceStop, StopReason
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.cases.errors import BaselineFailedError
 from tests.everyfault.application.runs import build_attempt, build_baseline, build_run

@@ -10,8 +10,8 @@ from everyfault.application.model.calls import Call, CallLog, Phase
 from everyfault.application.model.dependencies import parse_dependencies
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import Commit, Fetch, WriteState
-from everyfault.application.verdict.judge import judge_run
+from everyfault.application.model.transfers import Commit, Fetch, WriteState
+from everyfault.application.verdict.outcome.judge import judge_run
 from everyfault.cases.points import Point
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import (

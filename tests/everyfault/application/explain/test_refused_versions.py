@@ -7,8 +7,8 @@ import pytest
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
 from everyfault.application.explain.failed_runs import check_run
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from everyfault.application.model.calls import CallLog
-from everyfault.application.model.ledger import ServiceStop, StopReason
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_result import ClientResult

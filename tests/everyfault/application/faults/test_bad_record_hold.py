@@ -10,8 +10,8 @@ from everyfault.application.faults.crash import AUTO_COMMIT_WAIT_S
 from everyfault.application.faults.table import list_faults
 from everyfault.application.model.calls import Call, CallLog, Phase
 from everyfault.application.model.dependencies import parse_dependencies
-from everyfault.application.model.ledger import Commit
 from everyfault.application.model.sources import Outputs
+from everyfault.application.model.transfers import Commit
 from everyfault.application.run.staging import Progress
 from everyfault.cases.points import Point
 from kafkaproto.messages.produce_request import TopicProduceData

@@ -5,7 +5,7 @@ import trio
 
 from everyfault.application.faults.situations.copy_stream import CopyStream
 from everyfault.application.model.copies import Copy
-from everyfault.application.model.ledger import Entry, Input
+from everyfault.application.model.entries import Entry, Input
 
 
 class Writer:

@@ -9,7 +9,7 @@ import trio
 
 from everyfault.application.explain.run_reports import report_run
 from everyfault.application.model.dependencies import parse_dependencies
-from everyfault.application.model.ledger import Entry
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.sources import Outputs
 from everyfault.application.run.dependencies.endpoints import drain_endpoints, open_endpoints
 from everyfault.application.run.dependencies.port import Port

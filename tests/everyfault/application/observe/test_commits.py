@@ -2,7 +2,7 @@
 
 import pytest
 
-from everyfault.application.model.ledger import Commit
+from everyfault.application.model.transfers import Commit
 from everyfault.application.observe.commits import CommitLog
 from everyfault.cases.points import Point
 

@@ -4,7 +4,7 @@ from functools import partial
 
 import pytest
 
-from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.observe.traffic import Traffic
 from kafkaproto import messages
 from kafkaproto.kraft.metadata.topics import Topics

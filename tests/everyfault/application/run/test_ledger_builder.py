@@ -5,7 +5,7 @@ from collections import Counter
 import pytest
 
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.run.ledger_builder import LedgerBuilder
 from everyfault.application.run.run_state import OutputMark
 from kafkaproto.messages.metadata_request import MetadataRequestTopic

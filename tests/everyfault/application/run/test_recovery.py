@@ -4,8 +4,8 @@ import pytest
 
 from everyfault.application.faults.situations.copy_writer import CopyWriter
 from everyfault.application.model.copies import Copy, TracedOutput
+from everyfault.application.model.entries import Input
 from everyfault.application.model.fragments import VALUE
-from everyfault.application.model.ledger import Input
 from everyfault.application.model.links import Link
 from everyfault.application.run.receipts import Receipts
 from tests.everyfault.application.runs import build_entries

@@ -2,7 +2,7 @@
 
 import pytest
 
-from everyfault.application.model.ledger import StopReason
+from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.run.service.backlog import TopicBacklog
 from everyfault.application.run.service.pace import Pace, Status

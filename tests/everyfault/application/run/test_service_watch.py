@@ -9,9 +9,10 @@ import pytest
 import trio
 
 from everyfault.application.model.arrival import Arrival
+from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.copies import Copy, TracedOutput
+from everyfault.application.model.entries import Input
 from everyfault.application.model.fragments import VALUE
-from everyfault.application.model.ledger import Input, StopReason
 from everyfault.application.model.links import Link
 from everyfault.application.run.receipts import Receipts
 from everyfault.application.run.service.pace import RETRY_WAIT_S

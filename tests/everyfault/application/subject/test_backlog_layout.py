@@ -6,8 +6,8 @@ from collections import Counter
 
 import pytest
 
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.fragments import VALUE
-from everyfault.application.model.ledger import Entry, Input
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.subject.backlog_layout import BacklogLayout
 from everyfault.application.subject.input_records import choose_slot

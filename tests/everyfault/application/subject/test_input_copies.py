@@ -7,8 +7,8 @@ from datetime import datetime
 
 import pytest
 
+from everyfault.application.model.entries import Entry, Input
 from everyfault.application.model.fragments import KEY, VALUE, list_fragments
-from everyfault.application.model.ledger import Entry, Input
 from everyfault.application.model.links import find_link
 from everyfault.application.subject.input_copies import CopyError, check_inputs, copy_inputs
 from kafkaproto.records import Header

@@ -3,8 +3,8 @@
 from dataclasses import replace
 
 from everyfault.application.faults.table import list_faults
+from everyfault.application.model.attempts import SecondInstanceLog, ServiceStop, StopReason
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import SecondInstanceLog, ServiceStop, StopReason
 from everyfault.application.run.skips import find_skipped_records
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import build_attempt, build_case, build_entries, build_log, build_run

@@ -6,8 +6,9 @@ import pytest
 
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import Input, WriteState
+from everyfault.application.model.entries import Input
 from everyfault.application.model.sources import ACCEPTED_CALLS, Outputs
+from everyfault.application.model.transfers import WriteState
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_result import ClientResult
 from everyfault.process.placeholders import OUTPUT_TOPIC

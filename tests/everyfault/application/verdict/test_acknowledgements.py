@@ -5,7 +5,7 @@ import uuid
 import pytest
 
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.transfers import WriteState
 from everyfault.process.placeholders import OUTPUT_TOPIC
 from tests.everyfault.application.runs import (
     RELAY,

@@ -4,7 +4,7 @@ import pytest
 
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
-from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.transfers import WriteState
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import build_attempt, build_baseline, build_request, build_run, build_write

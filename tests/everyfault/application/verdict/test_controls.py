@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from everyfault.application.model.ledger import SecondInstanceLog
+from everyfault.application.model.attempts import SecondInstanceLog
 from tests.everyfault.application.runs import build_request
 from tests.everyfault.application.verdict.situation_runs import (
     DONE,

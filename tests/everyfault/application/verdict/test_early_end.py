@@ -3,9 +3,9 @@
 import pytest
 
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import WriteState
 from everyfault.application.model.sources import Outputs
-from everyfault.application.verdict.reruns import list_rewritten_losses, needs_rerun
+from everyfault.application.model.transfers import WriteState
+from everyfault.application.verdict.outcome.reruns import list_rewritten_losses, needs_rerun
 from everyfault.process.placeholders import OUTPUT_TOPIC
 from tests.everyfault.application.runs import RELAY, build_attempt, build_baseline, build_case, build_run, build_write
 

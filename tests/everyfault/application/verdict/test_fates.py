@@ -5,7 +5,7 @@ import json
 import pytest
 
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import Commit, WriteState
+from everyfault.application.model.transfers import Commit, WriteState
 from everyfault.cases.points import Point
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import (

@@ -8,8 +8,8 @@ import pytest
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.run_reports import report_run
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import WriteState
 from everyfault.application.model.sources import Outputs
+from everyfault.application.model.transfers import WriteState
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from everyfault.report.redaction import Redactor

@@ -4,8 +4,8 @@ import pytest
 
 from everyfault.application.explain.run_reports import report_run
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.model.ledger import WriteState
-from everyfault.application.verdict.judge import judge_run
+from everyfault.application.model.transfers import WriteState
+from everyfault.application.verdict.outcome.judge import judge_run
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.everyfault.application.runs import (
     CRASHED,

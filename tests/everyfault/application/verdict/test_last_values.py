@@ -8,9 +8,9 @@ import pytest
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import TopicLog, WriteState
 from everyfault.application.model.output import OutputReader
 from everyfault.application.model.settings import DeliverySettings
+from everyfault.application.model.transfers import TopicLog, WriteState
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_result import ClientResult
 from kafkaproto.records import Record

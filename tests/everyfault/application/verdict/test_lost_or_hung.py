@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 
 from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import ServiceStop, StopReason, WriteState
+from everyfault.application.model.transfers import WriteState
 from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from tests.everyfault.application.runs import (
     build_attempt,

@@ -6,7 +6,7 @@ import json
 import pytest
 
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import WriteState
+from everyfault.application.model.transfers import WriteState
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import (
     CRASHED,

@@ -5,8 +5,8 @@ import pytest
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
 from everyfault.application.explain.run_reports import report_run
-from everyfault.application.model.ledger import WriteState
 from everyfault.application.model.sources import Outputs
+from everyfault.application.model.transfers import WriteState
 from everyfault.cases.errors import BaselineFailedError
 from tests.everyfault.application.runs import build_baseline, build_case, build_run, build_write
 

@@ -5,13 +5,15 @@ from dataclasses import replace
 import pytest
 
 from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.attempts import ServiceStop, StopReason
+from everyfault.application.model.entries import Input
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import Input, ServiceStop, StopReason, WriteState
 from everyfault.application.model.sources import ACCEPTED_CALLS, Outputs
-from everyfault.application.verdict.judge import judge_run
-from everyfault.application.verdict.reruns import needs_rerun
-from everyfault.application.verdict.rules import RULES
+from everyfault.application.model.transfers import WriteState
+from everyfault.application.verdict.outcome.judge import judge_run
+from everyfault.application.verdict.outcome.reruns import needs_rerun
+from everyfault.application.verdict.rulebook.rules import RULES
 from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from tests.everyfault.application.runs import (
     PRODUCER,

@@ -6,12 +6,12 @@ from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
 from everyfault.application.explain.run_reports import report_run
 from everyfault.application.explain.slow_settings import name_slow_settings
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.model.ledger import ServiceStop, StopReason
 from everyfault.application.model.sources import Outputs
 from everyfault.application.selection.service_cases import select_service_cases
-from everyfault.application.verdict.output_choice import list_side_topics
-from everyfault.application.verdict.reruns import needs_rerun
+from everyfault.application.verdict.outcome.reruns import needs_rerun
+from everyfault.application.verdict.reference.output_choice import list_side_topics
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.cases.points import format_case
 from mockcontroller.node.plan import Plan

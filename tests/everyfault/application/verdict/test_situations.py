@@ -4,8 +4,8 @@ import pytest
 
 from everyfault.application.explain.run_reports import report_run
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.verdict.judge import judge_run
-from everyfault.application.verdict.reruns import needs_rerun
+from everyfault.application.verdict.outcome.judge import judge_run
+from everyfault.application.verdict.outcome.reruns import needs_rerun
 from everyfault.process.placeholders import INPUT_TOPIC
 from tests.everyfault.application.runs import (
     build_attempt,

@@ -6,9 +6,10 @@ from itertools import count
 
 import pytest
 
+from everyfault.application.model.attempts import ServiceStop, StopReason
+from everyfault.application.model.entries import Entry
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.ledger import Entry, ServiceStop, StopReason
 from everyfault.application.model.sources import Outputs
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.placeholders import INPUT_TOPIC
