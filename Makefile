@@ -103,7 +103,7 @@ serve: $(SERVE_READY) $(NATIVE) ## run the mock controller on 127.0.0.1:9093 wit
 	@exec $(BIN)/mock-controller $(SERVE)
 
 # Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
-test: setup ## run the quick tests, with a fixed seed (AREA=mock runs one directory of tests/, and TESTS="paths or options" selects any tests)
+test: setup ## run the quick tests, with a fixed seed (AREA=mock runs one directory of tests/, or TESTS="paths or options" any tests)
 	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended" $(AREA_PATHS))
 
 # The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.

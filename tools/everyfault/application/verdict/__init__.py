@@ -7,7 +7,7 @@ A verdict takes four steps. Each step imports only the earlier ones, and the sha
 3. `rulebook` has the reasons why such a missing record does not make a case wrong. A record that no rule covers does.
 4. `outcome` judges the run by those rules, and by how the application has ended.
 
-Some absent records never reach the rules, since an earlier step accepts them:
+Some absent records never reach the rules, since other code accepts them:
 
 - `compared_runs` and `id_comparison` accept other batches, and skip what no baseline shows for generated inputs.
 - `acknowledgements` accepts records that were compacted or deleted, and `other_topics` those that vary without faults.
