@@ -16,6 +16,7 @@ from everyfault.application.verdict.comparison.compared_runs import Baseline
 from everyfault.cases.fault_specs import build_cases
 from everyfault.cases.points import BaselineRequest, Point
 from everyfault.process.client_result import ClientResult
+from everyfault.process.fault_output import FaultOutput
 from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from kafkaproto import messages
 from mockcontroller.exchange.received import Completion, ReceivedRequest
@@ -39,7 +40,10 @@ def build_request(api, outcome="NONE", **fields):
 def build_attempt(*requests, exit_code=0, has_crashed=False, output=""):
     """Each request is an API's name, or the result of `build_request`."""
     received = [build_request(request) if isinstance(request, str) else request for request in requests]
-    return Attempt(ClientResult(None if has_crashed else exit_code, output), has_crashed, received)
+    result = ClientResult(
+        None if has_crashed else exit_code, output, fault_output=FaultOutput(after=output.splitlines())
+    )
+    return Attempt(result, has_crashed, received)
 
 
 def build_entries(values, *, key=None, partition=0, first_offset=0):

@@ -59,7 +59,7 @@ def test_relay_that_exits_with_0_at_a_rebalance_runs_again_before_it_is_judged()
 
     (result,) = report.results
     assert (result.shown, result.delivery.ended_early) == ("ok", True), report
-    assert "it exited with 0, and its last output was: stopped by" in find_warning(report, "ended early")
+    assert "it exited with 0, and printed: stopped by" in find_warning(report, "ended early")
 
 
 def test_restart_after_a_move_of_the_coordinator_does_not_wait_for_the_old_member():

@@ -30,7 +30,7 @@ def test_service_that_drops_a_rejected_row_has_no_caller_and_has_not_stalled():
     report = every_fault([*OUTBOX, "ignore-errors", "wait"], service=True, quiet_time=2, **OPTIONS)
 
     assert list_verdicts(report)[REJECTION] == "lost 3/3", report
-    assert "the runner restarted it" not in str(report)
+    assert "every-fault restarted it" not in str(report)
 
 
 @pytest.mark.parametrize(

@@ -13,7 +13,7 @@ SERVICE = build_command("transactional_service.py")
 
 
 def was_aborted(result):
-    return any(line.startswith("the runner aborts") for line in result.delivery.timeline)
+    return any(line.startswith("every-fault aborts") for line in result.delivery.timeline)
 
 
 @pytest.mark.parametrize(("recovery", "verdict"), [("resumes", "ok"), ("forgets", "lost 3/3")])

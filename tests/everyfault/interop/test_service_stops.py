@@ -68,7 +68,7 @@ def test_stall_is_hung_unless_clients_do_not_retry_the_fault():
 
     assert list_verdicts(report) == {RETRIED_WRITE: "hung 1/1", "rejected-write@Produce#1": "ok"}, report
     assert [(result.delivery.restarts, result.delivery.lost) for result in report.results] == [(1, 0)] * 2
-    assert find_warning(report, "the runner restarted it").startswith("rejected-write@Produce#1: ")
+    assert find_warning(report, "every-fault restarted it").startswith("rejected-write@Produce#1: ")
 
 
 def test_heartbeats_neither_prevent_the_stop_nor_are_judged():

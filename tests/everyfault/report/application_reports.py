@@ -46,6 +46,11 @@ def build_loss(**options):
     return build_result(records=INPUTS[1:], **options)
 
 
+def build_hang():
+    run = build_run(INPUTS[1:], build_attempt("Produce", exit_code=None))
+    return report_run(build_case("drop=after@Produce#1"), run, build_baseline(build_run(INPUTS))).result
+
+
 def build_report(*results, **fields):
     coverage = Coverage(3, 3, 3, 3, ["invoices"], other_topics=[], not_tried=["broker-crash"])
     return Report([], results, seconds=1.0, record_count=3, coverage=coverage, **fields)

@@ -13,7 +13,7 @@ from everyfault.report.page import write_page
 from tests.everyfault.application.runs import build_case
 from tests.support.browser import open_at_width, wait_for_text
 
-from .application_reports import CRASH, MARKUP, RISK, build_loss, build_report, build_result
+from .application_reports import CRASH, MARKUP, RISK, build_hang, build_loss, build_report, build_result
 
 PASSED = build_result("error=GROUP_AUTHORIZATION_FAILED@TxnOffsetCommit#1")
 LIST_OVERFLOWS = """
@@ -50,6 +50,18 @@ def test_failing_report_shows_the_loss_and_its_cause_without_a_click(show):
     (case,) = read(find(".wrong"))
     assert f"1 lost: {MARKUP}" in case
     assert "Usual cause: offsets are committed" in case
+
+
+def test_each_cause_has_one_card_in_which_a_further_case_opens_on_a_click(show, browser):
+    find = show(build_loss(), build_hang(), build_loss(name="sigterm@Produce#1"))
+
+    loss, hang = read(find(".wrong"))
+    assert loss.count("offsets are committed") == 1
+    assert loss.endswith(f"1 further case with the same cause\nsigterm@Produce#1: 1 lost: {MARKUP}")
+    assert "it timed out" in hang
+    assert [link.get_dom_attribute("href") for link in find("#cases a")] == ["#cause-1", "#cause-2", "#cause-1"]
+    wait_for_text(browser, ".further summary", "sigterm").click()
+    assert "--faults 'sigterm@Produce#1'" in find(".further")[0].text
 
 
 def test_passing_report_opens_a_case_on_a_click(show, browser):
@@ -97,7 +109,7 @@ def test_chart_has_the_calls_to_a_dependency_and_their_fault(show):
 
     find = show(build_loss(name="outage@Dependency#1", call_logs=[calls], interventions=[outage]))
 
-    assert read(find("figcaption li"))[0].startswith("the runner resets the connections")
+    assert read(find("figcaption li"))[0].startswith("every-fault resets the connections")
     assert find(".traffic .failed")[0].get_attribute("textContent") == "Dependency#1: failed"
 
 

@@ -11,10 +11,11 @@ from everyfault.application.explain.run_reports import report_run
 from everyfault.application.faults.delivery_fault import DeliveryFault
 from everyfault.application.faults.table import FAULTS, describe_case
 from everyfault.cases.outcomes import Outcome
+from everyfault.cases.risks import Risk, RiskCode
 from everyfault.report.text import print_report
 from tests.everyfault.application.runs import UNTRIGGERED, build_baseline, build_case, build_run
 
-from .application_reports import CRASH, INPUTS, MARKUP, RISK, build_loss, build_report, build_result
+from .application_reports import CRASH, INPUTS, MARKUP, RISK, build_hang, build_loss, build_report, build_result
 
 OK = build_result("drop=before@Produce#1")
 LOST = build_loss()
@@ -26,7 +27,7 @@ NOT_MET = build_result(faults=UNTRIGGERED)
     [
         ([OK, OK], {}, "passes 2 of 2 cases"),
         ([OK, NOT_MET], {}, "passes 1 of 2 cases"),
-        ([OK], {"risks": [RISK]}, "passes 1 of 1 case, but has 1 risk: latest"),
+        ([OK], {"risks": [RISK]}, "passes with 1 risk: latest"),
         ([OK], {"risks": [RISK._replace(fails=True)]}, "does not pass, since it has 1 risk: latest"),
         ([OK, LOST], {"error": "interrupted"}, "loses records in 1 of 2 cases"),
         ([LOST._replace(outcome=Outcome.HUNG), LOST], {}, "loses records in 1 of 2 cases, and hangs in 1"),
@@ -45,23 +46,67 @@ def test_interrupted_trial_is_no_pass():
     assert lines[-1].endswith("1 not run")
 
 
-def test_loss_that_is_only_a_risk_is_no_pass():
-    text = str(build_report(LOST._replace(wrong=0), risks=[RISK._replace(cases=[CRASH])]))
+@pytest.mark.parametrize("outcome", [Outcome.LOST, Outcome.FAILED, Outcome.HUNG])
+def test_pass_with_a_risk_is_called_neither_a_loss_nor_a_failure(outcome):
+    text = str(build_report(OK, LOST._replace(wrong=0, outcome=outcome), risks=[RISK._replace(cases=[CRASH])]))
 
-    assert text.startswith("The application passes 0 of 1 case, but loses records in 1, so you must judge 1 risk")
-    assert "lost (risk)  it is killed" in text
+    assert text.startswith(
+        "The application passes with 1 risk: latest.\nIt passes 1 of 2 cases, and shows a risk in 1."
+    )
+    assert "risk  it is killed" in text
+    assert re.findall(r"\b(lost|loses|fail|hung|hangs)", text) == []
 
 
 def test_pass_points_to_its_warnings():
     assert str(build_report(OK, warnings=["slow"])).splitlines()[1].startswith("See 1 warning and")
 
 
-def test_wrong_cases_and_risks_precede_the_list_and_the_totals_are_last():
+def test_wrong_cases_come_last_and_only_the_verdict_and_the_totals_follow():
     text = str(build_report(OK, LOST, risks=[RISK], warnings=["slow"]))
 
-    parts = (f"1 lost: {MARKUP}", "risk latest:", OK.name, "warning: slow", "not tried:")
+    parts = (OK.name, "warning: slow", "not tried:", "risk latest:", f"1 lost: {MARKUP}", "to reproduce", "usual cause")
     assert sorted(parts, key=text.index) == list(parts)
-    assert text.splitlines()[-1] == "2 cases with 3 output records in 1.0 s: 1 wrong, 1 risk"
+    assert text.splitlines()[-2:] == [
+        "The application loses records in 1 of 2 cases.",
+        "2 cases with 3 output records in 1.0 s: 1 wrong, 1 risk",
+    ]
+    assert "broker-crash" not in text
+
+
+def test_short_report_states_its_verdict_once():
+    assert str(build_report(OK)).count("The application passes") == 1
+
+
+def test_risk_that_fails_a_long_trial_is_in_the_last_screen():
+    failing = Risk(RiskCode.UNCONFIRMED_LOSS, "records are missing", fails=True)
+
+    *_, risk, _, verdict, _ = str(build_report(*[OK] * 30, risks=[failing, RISK], warnings=["slow"])).splitlines()
+
+    assert risk.startswith("risk unconfirmed-loss (fails the trial)")
+    assert verdict == "The application does not pass, since it has 1 risk: unconfirmed-loss."
+
+
+def test_each_further_case_of_a_cause_gets_one_line():
+    rare = build_loss(name="drop=before@Produce#1")._replace(wrong=1, tries=3)
+
+    text = str(build_report(LOST, build_loss(name="sigterm@Produce#1"), rare))
+
+    assert [text.count(part) for part in ("usual cause: ", "offsets are committed", "requests around")] == [1, 1, 1]
+    assert (
+        "  2 further cases with the same cause:\n"
+        f"    sigterm@Produce#1: 1 lost: {MARKUP}\n"
+        f"    drop=before@Produce#1: 1 lost: {MARKUP} (in 1 of 3 tries)\n"
+    ) in text
+
+
+def test_report_with_two_causes_explains_each_and_ends_with_both():
+    lines = str(build_report(LOST, build_hang(), build_loss(name="sigterm@Produce#1"))).splitlines()
+
+    assert sum(line.startswith("  advice: ") for line in lines) == 2
+    verdict, loss, hang, _ = lines[-4:]
+    assert verdict == "The application loses records in 2 of 3 cases, and hangs in 1."
+    assert loss.startswith(f"  {CRASH} and 1 more: offsets are committed before the output is acknowledged")
+    assert hang.startswith("  drop=after@Produce#1: it ignores an error")
 
 
 def test_list_says_what_each_case_did():
@@ -73,17 +118,8 @@ def test_list_says_what_each_case_did():
     assert f"{OK.name}+{CRASH}" in text
 
 
-def test_list_does_not_claim_a_fault_that_has_not_triggered():
-    assert "write 1 (this did not take full effect)" in str(build_report(OK, build_loss(faults=UNTRIGGERED)))
-
-
-def test_wrong_case_ends_with_its_loss_and_its_cause_and_one_line_on_what_was_not_tried():
-    lines = str(build_report(LOST, not_run=[OK.name])).splitlines()
-
-    starts = [re.split("[:,]", line)[0].strip() for line in lines[-8:] if line]
-    assert starts[:4] == ["1 lost", "lost input", "usual cause", "to reproduce"]
-    assert starts.count("not tried") == 1
-    assert "broker-crash" not in "".join(lines)
+def test_report_does_not_claim_a_fault_that_has_not_triggered():
+    assert "the fault did not take full effect" in str(build_report(OK, build_loss(faults=UNTRIGGERED)))
 
 
 def test_case_whose_records_are_dead_letters_says_so():
@@ -111,7 +147,8 @@ def test_narrow_terminal_cuts_nothing_from_the_list():
         ("crash=after@OffsetCommit#2", "it is killed after the broker gets commit 2"),
         ("error=NOT_COORDINATOR@JoinGroup#1", "JoinGroup request 1 gets a retriable error"),
         ("error=MESSAGE_TOO_LARGE@Produce#3", "write 3 gets a non-retriable error"),
-        ("crash-in-call@Dependency2#3", "it is killed while call 3 to dependency 2 is held"),
+        ("crash-in-call@Dependency2#3", "call 3 to dependency 2 and all later calls hang, and then it is killed"),
+        ("slow-call@Http#3", "HTTP request 3 hangs while later calls succeed, and then it is killed"),
         ("delay=5@Fetch#1", "fetch 1 gets the fault delay=5"),
         ("rejected-batch topic={x}@Produce#1", "one batch of write 1 to {x} is rejected as invalid"),
         ("http-503 route=PUT:/a@Http#1", "HTTP request 1 to PUT:/a gets the status 503"),

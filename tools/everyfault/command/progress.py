@@ -59,8 +59,8 @@ class _Display(Monitor):
     def show_case(self, result: Result, progress: Progress) -> None:
         if self._is_application:
             # Any other difference is usually a risk, which only the report can tell.
-            remark = "allowed" if result.outcome is Outcome.DUPLICATED else "see the report"
-            verdict = f"{result.shown} ({remark})" if result.is_tolerated else result.shown
+            tolerated = f"{result.shown} (allowed)" if result.outcome is Outcome.DUPLICATED else "see the report"
+            verdict = tolerated if result.is_tolerated else result.shown
             if result.right and result.delivery is not None and result.delivery.diverted:
                 verdict = f"{result.shown} (dead letters)"
             self._print(f"[{progress.done}/{progress.total}] {result.name}: {verdict}", "" if result.right else "red")

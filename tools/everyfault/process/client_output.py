@@ -1,6 +1,7 @@
 """Prepares the output of a client for reports and comparisons."""
 
 import re
+from collections.abc import Sequence
 from itertools import groupby
 
 _LAST_LINE_COUNT = 3
@@ -21,6 +22,9 @@ _ERROR_LINE = re.compile(
     re.VERBOSE,
 )
 
+_ERROR_WORD = re.compile(r"\b(?:error|exception|fatal|panic|failed)\b", re.IGNORECASE)
+_MAX_LINE_LENGTH = 400
+
 _CONTROL_CODE = re.compile(
     r"""
     \x1b\[ [0-?]* [ -/]* [@-~]           # a control sequence, such as a colour
@@ -37,22 +41,37 @@ def strip_control_codes(output: str) -> str:
     return _CONTROL_CODE.sub("", output)
 
 
+def decode_output(output: bytes) -> str:
+    """Return a client's output as text, without terminal escape sequences and control characters."""
+    return strip_control_codes(output.decode("utf-8", "replace"))
+
+
+def is_error_line(line: str) -> bool:
+    """Return whether a line of a log or of a stack trace states an error. Indented lines only give its details."""
+    return not line[:1].isspace() and bool(_ERROR_LINE.search(line) or _ERROR_WORD.search(line))
+
+
+def shorten_line(line: str) -> str:
+    """Return the beginning of a long line of output. The line must already be free of secrets."""
+    return line if len(line) <= _MAX_LINE_LENGTH else f"{line[:_MAX_LINE_LENGTH]}…"
+
+
 def last_lines(output: str) -> list[str]:
     """Return the last meaningful lines of an output. Unindented lines are preferred, as stack traces are indented."""
     output = strip_control_codes(output)
-    lines = [line for line in output.splitlines() if line.strip() and not line.startswith("Traceback ")]
+    lines = [line for line in output.splitlines() if re.search(r"\w", line) and not line.startswith("Traceback ")]
     unindented_lines = [line for line in lines if not line[0].isspace()]
     return (unindented_lines or lines)[-_LAST_LINE_COUNT:]
 
 
 def label_last_lines(output: str) -> list[str]:
     """Return the last meaningful lines under a label, so that they are not read as a part of the report."""
-    return _label("its last output:", last_lines(output))
+    return label_lines("its last output:", last_lines(output))
 
 
 def label_output(output: str) -> list[str]:
     """Return the output under a label, without the middle of a long stack trace or log."""
-    return _label("its output:", _abridge_output(output))
+    return label_lines("its output:", _abridge_output(output))
 
 
 def find_error_line(output: str) -> str | None:
@@ -63,8 +82,18 @@ def find_error_line(output: str) -> str | None:
     """
     lines = _abridge_output(output)
     if len(lines) > 1:
-        lines = [line for line in lines if not line[0].isspace() and _ERROR_LINE.search(line)]
+        lines = list(filter(_is_fatal_line, lines))
     return lines[-1] if lines and len(lines[-1]) <= _MAX_QUOTED_LENGTH else None
+
+
+def quote_last_error(output: str) -> str:
+    """Return the last line of an output that looks like a fatal error, or else its last meaningful line, if any."""
+    lines = list(filter(_is_fatal_line, _abridge_output(output))) or last_lines(output)
+    return shorten_line(lines[-1]) if lines else ""
+
+
+def _is_fatal_line(line: str) -> bool:
+    return not line[0].isspace() and bool(_ERROR_LINE.search(line))
 
 
 def _abridge_output(output: str) -> list[str]:
@@ -83,5 +112,6 @@ def _omit_middle(lines: list[str], limit: int) -> list[str]:
     return [*lines[:_HEAD_LINE_COUNT], "…", *lines[-tail_count:]]
 
 
-def _label(label: str, lines: list[str]) -> list[str]:
+def label_lines(label: str, lines: Sequence[str]) -> list[str]:
+    """Return lines of output indented under a label, or nothing if there are no lines."""
     return [label, *(f"  {line}" for line in lines)] if lines else []

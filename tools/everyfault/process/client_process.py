@@ -15,8 +15,9 @@ from typing import IO
 
 import trio
 
-from everyfault.process.client_output import strip_control_codes
+from everyfault.process.client_output import decode_output
 from everyfault.process.client_result import ClientResult
+from everyfault.process.fault_output import FaultOutput, read_fault_output
 from everyfault.process.secrets import hide_secrets
 from kafkaproto.common.command_options import OptionError
 from mockcontroller.real_kafka.process_group import IN_NEW_GROUP, has_descendants, kill_session, terminate_descendants
@@ -44,6 +45,8 @@ class ClientProcess:
         self._running_scope = trio.CancelScope()
         self._process: trio.Process | None = None
         self._stdout: IO[bytes] | None = None
+        self._output: IO[bytes] | None = None
+        self._fault_position: int | None = None
 
     async def run(
         self, arguments: Sequence[str], *, keeps_stdout: bool, environment: Mapping[str, str] | None = None
@@ -62,12 +65,23 @@ class ClientProcess:
             except OSError as error:
                 raise OptionError(_explain_failed_start(arguments[0], error)) from None
             self._stdout = separate_stdout
+            self._output = output
             await self._wait(process)
 
             exit_code = None if self.scope.cancelled_caught else process.returncode
             separate_stdout.seek(0)
             stdout_text = separate_stdout.read().decode("utf-8", "replace")
-            return ClientResult(exit_code, output=_read_tail(separate_stdout) + _read_tail(output), value=stdout_text)
+            tail = _read_tail(separate_stdout) + _read_tail(output)
+            position = self._fault_position
+            fault_output = FaultOutput() if position is None else read_fault_output(output, position)
+            return ClientResult(exit_code, tail, stdout_text, fault_output)
+
+    def mark_output(self) -> None:
+        """Let the result's ``fault_output`` begin at what the process prints next. The last call counts."""
+        if self._output is None:
+            self._fault_position = 0
+        elif not self._output.closed:
+            self._fault_position = os.fstat(self._output.fileno()).st_size
 
     def terminate(self, grace_s: float) -> None:
         """Send SIGTERM, and kill the process if it still runs after ``grace_s`` seconds."""
@@ -151,10 +165,6 @@ def _explain_failed_start(program: str, error: OSError) -> str:
     return problem
 
 
-def _decode_without_colours(output: bytes) -> str:
-    return strip_control_codes(output.decode("utf-8", "replace"))
-
-
 def _read_tail(output: IO[bytes]) -> str:
     size = output.seek(0, os.SEEK_END)
     output.seek(max(0, size - 2 * OUTPUT_BYTES))
@@ -167,6 +177,6 @@ def decode_tail(output: bytes) -> str:
     The earlier bytes serve to recognize a secret that the cut splits. If the cut splits a line, the rest of that line
     is dropped too, or in a very long line the rest of the word.
     """
-    cut = len(_decode_without_colours(output[:-OUTPUT_BYTES]))
-    tail = hide_secrets(_decode_without_colours(output), start=cut)
+    cut = len(decode_output(output[:-OUTPUT_BYTES]))
+    tail = hide_secrets(decode_output(output), start=cut)
     return _CUT_TEXT.sub("…", tail, count=1) if len(output) > OUTPUT_BYTES else tail

@@ -5,18 +5,21 @@ from typing import NamedTuple
 
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.client_output import find_error_line, label_output
+from everyfault.process.fault_output import FaultOutput
 
 
 class ClientResult(NamedTuple):
     """The result of one run. ``exit`` is 0 for success, and ``None`` after a timeout.
 
     ``output`` is the end of what the client has printed, without secrets. ``value`` keeps its secrets, since it is what
-    ``--compare-output`` compares: a command's standard output, or a function's return value.
+    ``--compare-output`` compares: a command's standard output, or a function's return value. ``fault_output`` is kept
+    only for the processes of an application.
     """
 
     exit: int | None
     output: str = ""
     value: object = None
+    fault_output: FaultOutput = FaultOutput()
 
 
 def check_success(result: ClientResult, description: str) -> None:

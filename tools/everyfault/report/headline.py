@@ -53,17 +53,10 @@ def state_verdict(report: Report) -> Label:
         return Label(f"{subject} does not pass, since it has {_name_risks(report.failing_risks)}.", Tone.BAD)
     if report.error is not None:
         return Label("There is no verdict.", Tone.BAD)
-    # If a loss or a stop counts only as a risk, its case does not fail the trial. But the headline does not count the
-    # case as passed either.
-    doubtful = [result for result in report.results if _is_doubtful(result, report)]
-    passed_count = sum(result.is_counted for result in report.results) - len(doubtful)
-    sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}"
-    if doubtful:
-        clauses = " and ".join(f"{_PREDICATES[outcome]} in {count}" for outcome, count in _count_outcomes(doubtful))
-        return Label(f"{sentence}, but {clauses}, so you must judge {_name_risks(report.risks)}.", Tone.WARNING)
     if report.risks:
-        return Label(f"{sentence}, but has {_name_risks(report.risks)}.", Tone.WARNING)
-    return Label(f"{sentence}.", Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
+        return Label(f"{subject} passes with {_name_risks(report.risks)}.", Tone.WARNING)
+    is_complete = all(result.is_counted for result in report.results)
+    return Label(f"{subject} {_count_passes(report)}.", Tone.GOOD if is_complete else Tone.WARNING)
 
 
 def qualify_verdict(report: Report) -> Iterator[str]:
@@ -75,6 +68,10 @@ def qualify_verdict(report: Report) -> Iterator[str]:
     if report.error is not None:
         first_line, _, _ = report.error.partition("\n")
         yield f"Error: {first_line.rstrip('.:')}."
+    if report.risks and not report.wrong:
+        doubtful_count = sum(_is_doubtful(result, report) for result in report.results)
+        others = f", and shows a risk in {doubtful_count}" if doubtful_count else ""
+        yield f"It {_count_passes(report)}{others}."
     allowed = [result for result in report.results if result.is_tolerated and not _is_doubtful(result, report)]
     for outcome, count in _count_outcomes(allowed):
         option = " (see --exactly-once)" if outcome is Outcome.DUPLICATED else ""
@@ -86,7 +83,7 @@ def qualify_verdict(report: Report) -> Iterator[str]:
         yield f"{format_count(len(report.not_run), 'further case')} did not run."
     if not report.wrong and report.error is None:
         warnings = f"{format_count(len(report.notes), 'warning')} and " if report.notes else ""
-        yield f"See {warnings}what was not tried, at the end."
+        yield f"See {warnings}what was not tried, below."
 
 
 def label_result(result: Result, report: Report) -> Label:
@@ -97,7 +94,8 @@ def label_result(result: Result, report: Report) -> Label:
     if not result.right:
         return Label(result.shown, Tone.BAD)
     if risks := [risk for risk in report.risks if result.name in risk.cases]:
-        return Label(f"{result.shown} (risk)", Tone.BAD if any(risk.fails for risk in risks) else Tone.WARNING)
+        text = "risk" if _is_doubtful(result, report) else f"{result.shown} (risk)"
+        return Label(text, Tone.BAD if any(risk.fails for risk in risks) else Tone.WARNING)
     if not result.is_counted:
         return Label(result.shown, Tone.MUTED)
     if result.delivery is not None and result.delivery.diverted:
@@ -116,7 +114,13 @@ def explain_case(result: Result) -> str:
     return result.description
 
 
+def _count_passes(report: Report) -> str:
+    passed_count = sum(result.is_counted and not _is_doubtful(result, report) for result in report.results)
+    return f"passes {passed_count} of {format_count(len(report.results), 'case')}"
+
+
 def _is_doubtful(result: Result, report: Report) -> bool:
+    """Return whether a case has a loss or a stop that counts only as a risk. The case is neither wrong nor passed."""
     has_risk = any(result.name in risk.cases for risk in report.risks)
     return has_risk and result.is_tolerated and result.outcome is not Outcome.DUPLICATED
 

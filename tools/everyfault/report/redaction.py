@@ -68,6 +68,7 @@ class Redactor:
             result = result._replace(delivery=result.delivery._replace(lost_inputs=inputs))
         return result._replace(
             output=self.text(result.output),
+            printed_lines=[*map(self.text, result.printed_lines)],
             difference=[*map(self.text, result.difference)],
             requests=[{**request, "body": self._redact_json(request["body"])} for request in result.requests],
         )

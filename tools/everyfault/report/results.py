@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import NO_FAULT, Case, Point, format_case
+from everyfault.process.client_output import label_last_lines, label_lines
 from everyfault.report.reruns import list_case_arguments
 from kafkaproto.common.wording import format_count, format_list
 
@@ -110,6 +111,10 @@ class Result(NamedTuple):
     """With real brokers, what the case does, in plain words."""
     events: Sequence[Event] = ()
     """With real brokers, the events of the run that the HTML report shows. The type of an event is not a public API."""
+    cause_key: str = ""
+    """With real brokers, a value that is equal for the wrong cases of one trial that have the same cause."""
+    printed_lines: Sequence[str] = ()
+    """With real brokers, the first error that a wrong run has printed since the fault, or its lines at the fault."""
 
     @property
     def is_counted(self) -> bool:
@@ -149,8 +154,8 @@ class Result(NamedTuple):
 
     @property
     def explanation(self) -> list[str]:
-        """With real brokers, lines with the requests around the fault and the usual cause."""
-        return [*self.timeline_lines, *self.cause_lines]
+        """With real brokers, lines with the requests and the output around the fault, and the usual cause."""
+        return [*self.timeline_lines, *self.output_lines, *self.cause_lines]
 
     @property
     def timeline_lines(self) -> list[str]:
@@ -160,9 +165,16 @@ class Result(NamedTuple):
         return ["requests around the fault:", *(f"  {line}" for line in self.delivery.timeline)]
 
     @property
+    def output_lines(self) -> list[str]:
+        """With real brokers, the labelled `printed_lines`, and the last output if the application has failed."""
+        lines = label_lines("its output around the fault:", self.printed_lines)
+        return [*lines, *label_last_lines(self.output)] if self.outcome is Outcome.FAILED else lines
+
+    @property
     def cause_lines(self) -> list[str]:
-        """With real brokers, the line with the most common cause of a wrong case. The line ends the `explanation`."""
-        return [f"usual cause: {self.delivery.cause}"] if self.delivery is not None and self.delivery.cause else []
+        """With real brokers, the lines with the usual cause of a wrong case and the advice. They end `explanation`."""
+        cause, advice = split_cause(self)
+        return [f"{label}: {text}" for label, text in (("usual cause", cause), ("advice", advice)) if text]
 
     def as_json(self) -> dict[str, Any]:
         """Return the JSON form. A second fault of the same run is under ``and``."""
@@ -337,6 +349,12 @@ class Report(NamedTuple):
         if self.record_count is not None:
             noun += f" with {format_count(self.record_count, 'output record')}"
         return f"{len(self.results)} {noun} in {self.seconds:.1f} s: {', '.join(totals)}"
+
+
+def split_cause(result: Result) -> tuple[str, str]:
+    """Return the usual cause of an application's wrong case, and the advice. Both are empty for any other case."""
+    cause, _, advice = ("" if result.delivery is None else result.delivery.cause).partition("; ")
+    return cause, advice
 
 
 def describe_outcome(result: Result) -> str:

@@ -6,21 +6,25 @@ application gets only a few of these combinations, so its cases are shown as a l
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import os
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from rich.table import Table
 from rich.text import Text
 
 from everyfault.process.client_output import label_last_lines, strip_control_codes
+from everyfault.report.cause_groups import CauseGroup, describe_further_case, group_by_cause
 from everyfault.report.headline import Tone, explain_case, label_result, qualify_verdict, state_verdict
 from everyfault.report.reruns import list_rerun_lines
-from everyfault.report.results import MAX_SHOWN_ITEMS, Report, Result, describe_result
+from everyfault.report.results import MAX_SHOWN_ITEMS, Report, Result, describe_result, split_cause
+from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:
     from rich.console import Console
 
 _GAP = 2
+_SMALL_SCREEN = os.terminal_size((80, 24))
 _STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUTED: "dim"}
 
 
@@ -45,35 +49,48 @@ def _list_admin_blocks(report: Report) -> Iterator[Text | Table]:
     if cells:
         yield _build_table(cells)
     for result in report.wrong:
-        yield from _list_case_lines(result, report)
+        details = (*result.difference[:MAX_SHOWN_ITEMS], *label_last_lines(result.output))
+        yield from _list_case_lines(result, (Text(line, "dim") for line in details), report)
     yield from (Text(f"\n{note}", "yellow") for note in report.notes)
     yield Text()
 
 
 def _list_application_lines(report: Report, width: int) -> Iterator[Text]:
+    """Yield the lines of the report on an application. The most important part is last, where a terminal shows it."""
     verdict = state_verdict(report)
-    yield Text(verdict.text, f"bold {_STYLES[verdict.tone]}")
+    headline = Text(verdict.text, f"bold {_STYLES[verdict.tone]}")
+    groups = group_by_cause(report)
+    lines = [headline, *_list_overview_lines(report, width)]
+    for group in groups:
+        lines += _list_group_lines(group, report)
+    yield from lines
+    row_count = sum(len(row) // _SMALL_SCREEN.columns + 1 for line in lines for row in line.plain.split("\n"))
+    # The totals and the shell's prompt take two more rows.
+    if row_count + 2 > _SMALL_SCREEN.lines:
+        yield from (Text(), headline)
+        # A single cause stands directly above.
+        yield from map(_summarize_group, groups if len(groups) > 1 else ())
+
+
+def _list_overview_lines(report: Report, width: int) -> Iterator[Text]:
     if qualification := " ".join(qualify_verdict(report)):
         yield Text(strip_control_codes(qualification))
-    for result in report.wrong:
-        yield from _list_case_lines(result, report)
-    for risk in report.risks:
-        yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
-    # The wrong cases are described above, so the list of cases is printed only if some case is not wrong.
-    if len(report.results) > len(report.wrong):
+    if results := [result for result in report.results if result.right]:
         yield Text()
-        yield from _list_cases(report, width)
+        yield from _list_cases(results, report, width)
     for note in report.notes:
         yield Text.assemble("\n", ("warning:", "yellow"), " ", note)
     yield Text()
     yield from map(Text, _list_coverage_lines(report))
+    for risk in sorted(report.risks, key=lambda risk: risk.fails):
+        yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
 
 
 def _list_coverage_lines(report: Report) -> list[str]:
     """Return the lines that say what the trial has judged, and what it has not tried.
 
-    If a case is wrong, a single line refers to the other report formats instead, since a long list would push the loss
-    off the screen.
+    If a case is wrong, a single line refers to the other report formats instead, since the reader must repair the
+    application first.
     """
     if report.coverage is None:
         return []
@@ -82,34 +99,46 @@ def _list_coverage_lines(report: Report) -> list[str]:
     return [*report.coverage.describe_extent(), *(f"not tried: {line}" for line in report.coverage.omissions)]
 
 
-def _list_case_lines(result: Result, report: Report) -> Iterator[Text]:
+def _list_group_lines(group: CauseGroup, report: Report) -> Iterator[Text]:
+    result = group.first
+    details = [
+        Text(f"the case: {result.description}"),
+        *map(Text, result.timeline_lines),
+        *(Text(line, "dim") for line in result.output_lines),
+        *(Text(line, "bold") for line in result.difference),
+    ]
+    yield from _list_case_lines(result, details, report)
+    if group.further:
+        yield Text(f"  {format_count(len(group.further), 'further case')} with the same cause:")
+    for other in group.further:
+        yield Text.assemble("    ", (f"{other.name}:", "red"), " ", describe_further_case(other))
+    yield from (Text(f"  {line}", "bold") for line in result.cause_lines)
+
+
+def _summarize_group(group: CauseGroup) -> Text:
+    cause, _ = split_cause(group.first)
+    others = f" and {len(group.further)} more" if group.further else ""
+    return Text.assemble("  ", (f"{group.first.name}{others}:", "red"), " ", cause)
+
+
+def _list_case_lines(result: Result, details: Iterable[Text], report: Report) -> Iterator[Text]:
     yield Text()
     yield Text(f"{result.name}: {describe_result(result)}", "red")
-    output_lines = [Text(f"  {line}", "dim") for line in label_last_lines(result.output)]
-    if result.delivery is None:
-        yield from (Text(f"  {line}", "dim") for line in result.difference[:MAX_SHOWN_ITEMS])
-        yield from output_lines
-    else:
-        # The findings and their cause come last, where a terminal still shows them.
-        yield Text(f"  the case: {result.description}")
-        yield from (Text(f"  {line}") for line in result.timeline_lines)
-        yield from output_lines
-        yield from (Text(f"  {line}", "bold") for line in result.difference)
-        yield from (Text(f"  {line}") for line in result.cause_lines)
+    yield from (Text.assemble("  ", line) for line in details)
     if not report.is_function:
         yield from (Text(f"  {line}") for line in list_rerun_lines(result))
 
 
-def _list_cases(report: Report, width: int) -> Iterator[Text]:
+def _list_cases(results: Sequence[Result], report: Report, width: int) -> Iterator[Text]:
     """Yield a line for each case, with its result, its description and its name.
 
     If the lines do not fit into ``width``, each name gets a second line, so that it stays whole and can be copied.
     """
-    labels = [label_result(result, report) for result in report.results]
+    labels = [label_result(result, report) for result in results]
     label_width = max(len(label.text) for label in labels) + _GAP
-    text_width = max(len(explain_case(result)) for result in report.results) + _GAP
-    fits = label_width + text_width + max(len(result.name) for result in report.results) <= width
-    for label, result in zip(labels, report.results, strict=True):
+    text_width = max(len(explain_case(result)) for result in results) + _GAP
+    fits = label_width + text_width + max(len(result.name) for result in results) <= width
+    for label, result in zip(labels, results, strict=True):
         text = explain_case(result)
         text = text.ljust(text_width) if fits else f"{text}\n{' ' * label_width}"
         yield Text.assemble((label.text.ljust(label_width), _STYLES[label.tone]), text, (result.name, "dim"))

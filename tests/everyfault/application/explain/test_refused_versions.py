@@ -94,7 +94,7 @@ def test_refused_commit_of_sarama_is_a_warning_and_not_a_late_commit():
 
 
 def test_late_commit_keeps_its_warning_if_another_request_is_refused():
-    refusal, late_commit = list_warnings("DescribeConfigs:0 Fetch:4 Produce:3 OffsetCommit:2")
+    refusal, late_commit = list_warnings("DescribeConfigs:0 Fetch:4 OffsetCommit:2")
 
     assert "DescribeConfigs v0" in refusal
     assert "committed only at the end" in late_commit

@@ -42,9 +42,11 @@ def test_errors_of_other_apis_do_not_displace_the_commit_before_a_fault():
 
 def test_output_of_a_wrong_case_has_a_label():
     report = build_report("drop=before@Produce#1")
-    results = [result._replace(output="first\nsecond") for result in report.results]
+    results = [result._replace(printed_lines=["first", "second"]) for result in report.results]
 
-    assert f"  its last output:\n    first\n    second\n  1 lost: {MARKUP}\n" in str(report._replace(results=results))
+    assert f"  its output around the fault:\n    first\n    second\n  1 lost: {MARKUP}\n" in str(
+        report._replace(results=results)
+    )
 
 
 def test_page_shows_records_as_text_and_only_the_outcomes_that_can_occur(tmp_path):

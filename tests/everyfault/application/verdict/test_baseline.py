@@ -4,10 +4,18 @@ import pytest
 
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
+from everyfault.application.faults.table import list_faults
 from everyfault.application.model.transfers import WriteState
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.placeholders import INPUT_TOPIC
-from tests.everyfault.application.runs import build_attempt, build_baseline, build_request, build_run, build_write
+from tests.everyfault.application.runs import (
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_request,
+    build_run,
+    build_write,
+)
 
 NUMBERS = [str(number) for number in range(1, 21)]
 
@@ -40,7 +48,6 @@ def test_baseline_without_repeatable_output_is_rejected(first, second, prints, m
         (build_run("a", writes=[build_write("a")] * 3), "took 2 records for retries"),
         (build_run("a", writes=[build_write("ab", WriteState.UNACKNOWLEDGED)]), "lacks 1 record whose write failed"),
         (build_run("a", build_attempt("Fetch", "OffsetCommit"), prints=True), "auto.commit.interval.ms"),
-        (build_run("a", build_attempt("Produce", "OffsetCommit")), "crash=before delay=SECONDS"),
         (build_run("a", inputs="ab", fetched={INPUT_TOPIC: [(0, 0)]}), "fetches only 1 of the 2 input records"),
         (build_run(["started"], inputs=NUMBERS, prints=True), "hardly depends on the input, with 1 line for 20"),
         (build_run("abcdefghijklm", inputs=NUMBERS, prints=True), "hardly depends on the input, with 13 lines"),
@@ -51,6 +58,19 @@ def test_report_warns_of_what_the_cases_can_miss(run, text):
     (warning,) = list_warnings(run)
 
     assert text in warning
+
+
+@pytest.mark.parametrize(
+    ("apis", "is_named"), [("Produce Produce OffsetCommit", True), ("Produce OffsetCommit Produce OffsetCommit", False)]
+)
+def test_relay_that_commits_only_at_the_end_gets_no_warning_but_a_case_that_was_not_tried(apis, is_named):
+    run = build_run("a", build_attempt(*apis.split()))
+    (crash,) = list_faults(build_case("crash=before@Produce#1"))
+
+    text = crash.adapt(run.apis).describe_unseen(run, build_baseline(run))
+
+    assert list(list_warnings(run)) == []
+    assert ("crash=before delay=SECONDS" in (text or "")) == is_named
 
 
 @pytest.mark.parametrize(

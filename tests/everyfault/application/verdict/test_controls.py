@@ -86,7 +86,7 @@ def test_risk_of_latest_names_the_lost_records():
 
     assert (risk.code, risk.cases) == ("latest", ["no-offset@Input#4"])
     assert [record.offset for record in risk.inputs] == [3, 4, 5]
-    assert "it lost 3 inputs: 'd'" in risk.message
+    assert "it skipped 3 inputs, such as 'd'" in risk.message
 
 
 def test_loss_at_the_join_itself_is_left_to_the_case():

@@ -55,7 +55,7 @@ def test_further_run_completes_the_output_and_adds_no_duplicate(before, after, s
     result, (remark,) = report_run(CASE, run, BASELINE)
 
     assert (result.shown, result.delivery.ended_early) == (shown, True)
-    assert remark.detail == "it exited with 0, and its last output was: no input for 6 s"
+    assert remark.detail == "it exited with 0, and printed: no input for 6 s"
 
 
 @pytest.mark.parametrize(("after", "shown"), [("abc", "failed"), ("bc", "lost 1/1")])
@@ -77,7 +77,7 @@ def test_exit_at_a_rebalance_is_mentioned():
     result, (remark,) = report_run(build_case("rebalance@Produce#1"), build_run("abc", FAILED, RELAY), BASELINE)
 
     assert result.right
-    assert remark.detail == "it exited with 1, and its last output was: UNKNOWN_MEMBER_ID"
+    assert remark.detail == "it exited with 1, and printed: UNKNOWN_MEMBER_ID"
 
 
 @pytest.mark.parametrize("exit_code", [1, None])

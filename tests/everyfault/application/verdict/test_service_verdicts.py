@@ -66,7 +66,7 @@ def test_stall_is_wrong_unless_the_error_was_fatal(records, last, has_fatal_erro
     result, remarks = report_run(DROP, run, BASELINE)
 
     assert (result.shown, result.delivery.stalled) == (shown, True)
-    assert any("the runner restarted it" in remark.text for remark in remarks) == has_fatal_error
+    assert any("every-fault restarted it" in remark.text for remark in remarks) == has_fatal_error
 
 
 @pytest.mark.parametrize(

@@ -6,7 +6,6 @@ from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING
 
 from everyfault.application.explain.refused_versions import find_refused_versions, warn_of_refused_versions
-from everyfault.application.faults.crash import AUTO_COMMIT_WAIT_S
 from everyfault.application.model.entries import count_texts
 from everyfault.application.model.fragments import decode_text
 from everyfault.application.model.output import format_examples, quote_text, shorten
@@ -39,7 +38,7 @@ def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] =
     yield from warn_of_refused_versions(account.ledger)
     # Both runs have the same output, but a write may fail in only one.
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
-    if "Produce" in baseline.apis or not baseline.call_profiles:
+    if "Produce" not in baseline.apis and not baseline.call_profiles:
         yield from _warn_of_late_commit(account.ledger)
     yield from _warn_of_topics(baseline)
     yield from _warn_of_equal_keys(baseline)
@@ -84,22 +83,16 @@ def _warn_of_writes(account: Account) -> Iterator[str]:
 
 
 def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
-    """Warn if the application commits offsets only after it has written all its output.
+    """Warn if an application that commits offsets only once has an output at which no fault can hold a write.
 
     An auto-commit does that if its interval is longer than the input takes to process. The cases can then miss a commit
     that would come too early in production.
     """
-    apis = [request.api for request in ledger.requests]
-    if "OffsetCommit" not in apis or ApiKey.OFFSET_COMMIT in find_refused_versions(ledger):
-        return
-    problem = "offsets are committed only at the end, so the cases can miss an early commit"
-    if "Produce" not in apis:
-        if apis.count("OffsetCommit") == 1:
-            yield f"{problem}; with auto-commit, lower auto.commit.interval.ms or give more --input"
-    elif "Produce" not in apis[apis.index("OffsetCommit") :]:
+    commit_count = sum(request.api == "OffsetCommit" for request in ledger.requests)
+    if commit_count == 1 and ApiKey.OFFSET_COMMIT not in find_refused_versions(ledger):
         yield (
-            f"{problem} on a timer of {AUTO_COMMIT_WAIT_S:g} s or more; if there is one, hold a write for longer with "
-            "--faults 'crash=before delay=SECONDS@Produce'"
+            "offsets are committed only at the end, so the cases can miss an early commit; with auto-commit, lower "
+            "auto.commit.interval.ms or give more --input"
         )
 
 

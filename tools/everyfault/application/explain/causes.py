@@ -5,10 +5,10 @@ The cause of a loss is derived from the history of the lost input: when it was f
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.explain.changed_texts import COMPARE_IDS_ADVICE, differs_only_beside_ids
-from everyfault.application.explain.histories import find_common_history
+from everyfault.application.explain.histories import History, find_common_history
 from everyfault.application.faults.table import list_faults, sort_faults
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.sources import ACCEPTED_CALLS, HTTP_OUTPUT
@@ -38,8 +38,24 @@ _GENERAL_CAUSES = {
 }
 
 
-def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> str:
-    """Return a sentence with the most common cause of the run's wrong outcome, and with the remedy."""
+class Cause(NamedTuple):
+    """The most common cause of a wrong outcome."""
+
+    text: str = ""
+    """A clause that states the cause, and after a semicolon the advice."""
+    key: str = ""
+    """A value that is equal for the runs that have this cause, although the details in their texts may differ."""
+
+
+def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> Cause:
+    """Return the most common cause of the run's wrong outcome."""
+    explanation = _explain(case, verdict, baseline)
+    if isinstance(explanation, History):
+        return Cause(f"{explanation.fact}; {explanation.advice}", explanation.mistake or explanation.advice)
+    return Cause(explanation, explanation)
+
+
+def _explain(case: Case, verdict: Verdict, baseline: Baseline) -> History | str:
     outcome, findings = verdict.outcome, verdict.findings
     ledger = verdict.account.ledger.before_rerun or verdict.account.ledger
     if findings.unstored:
@@ -134,12 +150,12 @@ def _explain_lost_call(findings: Findings) -> str | None:
     )
 
 
-def _explain_loss(verdict: Verdict, baseline: Baseline) -> str:
+def _explain_loss(verdict: Verdict, baseline: Baseline) -> History | str:
     ledger = verdict.account.ledger.before_rerun or verdict.account.ledger
     if 0 in ledger.acks:
         return "with acks=0 the producer does not learn that a request failed; set acks=all"
     if history := find_common_history(verdict, baseline):
-        return f"{history.fact}; {history.advice}"
+        return history
     if ledger.has_aborted:
         return "a transaction was aborted, and its records were not sent again; seek back, or repeat them"
     has_crashed = any(attempt.has_crashed for attempt in ledger.attempts)

@@ -26,6 +26,7 @@ if TYPE_CHECKING:
 _SAMPLE_SIZE = 50
 """The maximum number of lost inputs whose histories are traced, since each one needs a search through the whole run."""
 _MIN_RETRY_S = 2.0
+_EARLY_COMMIT = "early commit"
 
 
 class HistoryKind(enum.Enum):
@@ -44,6 +45,8 @@ class History(NamedTuple):
     kind: HistoryKind
     fact: str
     advice: str
+    mistake: str | None = None
+    """A name that is equal for all histories of one mistake, if their advice differs. Otherwise the advice names it."""
 
 
 def find_common_history(verdict: Verdict, baseline: Baseline) -> History | None:
@@ -206,6 +209,7 @@ class _Tracer:
         attempt = self._find_attempt(commit.attempt)
         hold_time = self._ledger.faults.call_hold_time
         calls = [call for log in self._ledger.call_logs for call in log.calls if call.has_response]
+        mistake = None
         if self._ends_at_bad_record(commit):
             fact += ", by the commit of a bad record"
             advice = "commit a skipped record only together with its batch, once the records before it are written"
@@ -218,14 +222,17 @@ class _Tracer:
         elif any(write.time <= commit.time for write in writes):
             fact += ", while the write is still pending"
             advice = "turn off auto-commit, wait for the result of each write, and commit afterwards"
+            mistake = _EARLY_COMMIT
         elif self._ledger.input_log.bad_keys:
             # The service was killed at this commit, so the run does not show whether it would still have written.
             fact += ", by an early commit or because a bad record ends its whole batch"
             advice = "handle the error of each record by itself, and commit only after the other records are written"
+            mistake = _EARLY_COMMIT
         else:
             fact += ", by auto-commit or an early commit"
             advice = "write first, check the result, and then commit the offset that follows the written record"
-        return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, advice)
+            mistake = _EARLY_COMMIT
+        return History(HistoryKind.COMMITTED_BEFORE_WRITE, fact, advice, mistake)
 
     def _ends_at_bad_record(self, commit: Commit) -> bool:
         """Whether the request of this commit has moved the offset of an input partition to just behind a bad record."""

@@ -16,7 +16,7 @@ from everyfault.application.verdict.rulebook import rules
 from everyfault.application.verdict.rulebook.stops import only_retries_bad_records
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Case, Point
-from everyfault.process.client_output import last_lines
+from everyfault.process.client_output import quote_last_error
 from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
@@ -65,7 +65,7 @@ def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Itera
     if only_retries_bad_records(ledger, findings.fates):
         yield Remark("the service delivered all other records, but did not come to rest, as in an endless retry")
     if ledger.second_instance is not None and ledger.second_instance.failure is not None:
-        yield Remark("the second instance exited by itself", "".join(last_lines(ledger.second_instance.failure)[-1:]))
+        yield Remark("the second instance exited by itself", quote_last_error(ledger.second_instance.failure))
     if verdict.has_failed_rerun:
         yield Remark("the missing records were not checked, since a further run without faults failed or hung too")
 
@@ -117,7 +117,7 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     was_silent = ledger.has_stalled and ledger.faults.has_fatal_error
     if was_silent:
         error = "a fault at a dependency" if ledger.faults.has_failed_call else "an error that clients do not retry"
-        text = f"after {error}, the service made no progress with input left, so the runner restarted it"
+        text = f"after {error}, the service made no progress with input left, so every-fault restarted it"
         seconds = 0.0 if first_part.stop is None else first_part.stop.quiet_s
         yield Remark(text, f"it was silent for {seconds:.0f} s; a longer --quiet-time shows whether it goes on later")
     if rewind := describe_rewind(first_part):
@@ -146,6 +146,6 @@ def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
 
 
 def describe_failure(result: ClientResult) -> str:
-    """Return a clause with the exit code of a process and the last line that the process printed."""
-    lines = last_lines(result.output)
-    return f"it exited with {result.exit}" + (f", and its last output was: {lines[-1]}" if lines else "")
+    """Return a clause with the exit code of a process and the error that the process printed last."""
+    line = quote_last_error(result.output)
+    return f"it exited with {result.exit}" + (f", and printed: {line}" if line else "")

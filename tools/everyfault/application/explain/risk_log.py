@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING
 
 from everyfault.application.explain.covered_records import Sighting, cite_rules, list_sightings
@@ -15,7 +15,7 @@ from everyfault.application.explain.inputs import (
     describe_record,
     name_input,
 )
-from everyfault.application.explain.situation_risks import describe_skip, describe_stop, list_undelivered_inputs
+from everyfault.application.explain.situation_risks import describe_skips, describe_stop, list_undelivered_inputs
 from everyfault.application.explain.unconfirmed_losses import describe_unconfirmed_losses
 from everyfault.application.faults.calls.responses import LostCallResponse
 from everyfault.application.model.entries import Input
@@ -171,13 +171,12 @@ class RiskLog:
         return format_list(list(names), MAX_NAMED_CASES)
 
     def _iter_messages(self) -> Iterator[tuple[RiskCode, str]]:
-        skips = [describe_skip(*item) for item in self._situations[RiskCode.LATEST].items()]
         messages = {
             RiskCode.NO_OUTPUT: self._describe_missing_output(),
             RiskCode.UNCHECKED_DEAD_LETTER: self._describe_dead_letters(),
             RiskCode.UNCONFIRMED_LOSS: self._describe_unconfirmed_losses(),
             RiskCode.FAILED_WRITE: self._describe_failed_writes(),
-            RiskCode.LATEST: _describe_latest(self._baseline, skips),
+            RiskCode.LATEST: _describe_latest(self._baseline, self._situations[RiskCode.LATEST]),
             RiskCode.EXPIRED_OFFSET: self._describe_stop(RiskCode.EXPIRED_OFFSET),
             RiskCode.BAD_RECORD: self._describe_stop(RiskCode.BAD_RECORD),
             RiskCode.UNREACHED_OUTPUT: self._describe_unreached_output(),
@@ -292,14 +291,12 @@ def _list_inputs(records: dict[object, Input]) -> str:
     return f"an output is missing for {format_count(len(records), 'input')}: {names}"
 
 
-def _describe_latest(baseline: Baseline, skips: Sequence[str]) -> str | None:
+def _describe_latest(baseline: Baseline, verdicts: Mapping[str, Verdict]) -> str | None:
     remedy = baseline.second.ledger.latest_remedy
     if remedy is None:
         return None
-    hazard = (
-        "the application starts at the latest offset, and so can skip records in production whenever a partition has "
-        "no valid committed offset"
-    )
+    hazard = "the application starts at the latest offset, and so skips records if a partition has no committed offset"
+    skips = [describe_skips(verdicts)] if verdicts else []
     scope = "the other cases" if skips else "this trial"
     setting = "auto.offset.reset=earliest"
     if not baseline.second.ledger.groups:

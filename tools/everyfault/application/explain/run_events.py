@@ -149,7 +149,7 @@ def _take_interventions(pending: deque[Intervention], attempt: int, request_coun
     """Yield events for the runner's actions up to a given request of an attempt, and remove them from ``pending``."""
     while pending and (pending[0].attempt, pending[0].request_count) <= (attempt, request_count):
         intervention = pending.popleft()
-        text = f"the runner {intervention.text}"
+        text = f"every-fault {intervention.text}"
         yield Event(intervention.time, EventKind.RUNNER, text, intervention.is_fault, is_marked=intervention.is_marked)
 
 

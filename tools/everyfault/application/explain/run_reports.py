@@ -6,7 +6,7 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from everyfault.application.explain.causes import find_usual_cause
+from everyfault.application.explain.causes import Cause, find_usual_cause
 from everyfault.application.explain.changed_texts import describe_changes
 from everyfault.application.explain.inputs import (
     MAX_LISTED_INPUTS,
@@ -14,6 +14,7 @@ from everyfault.application.explain.inputs import (
     describe_lost_inputs,
     name_input,
 )
+from everyfault.application.explain.printed_lines import select_printed_lines
 from everyfault.application.explain.remarks import Remark, list_remarks
 from everyfault.application.explain.run_events import list_call_events, list_events, list_nearby_requests, sample_events
 from everyfault.application.explain.steps import describe_failed_step
@@ -105,6 +106,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
     events = list(list_events(case, ledger, losses))
     requests = list_nearby_requests(events, ledger)
     has_stalled = ledger.has_stalled or findings.has_stopped_short
+    cause = find_usual_cause(case, verdict, baseline) if verdict.is_wrong else Cause()
     delivery = Delivery(
         lost=difference.lost.total(),
         duplicated=difference.duplicated.total(),
@@ -112,7 +114,7 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         restarts=len(ledger.attempts) - 1,
         seconds=round(ledger.seconds, 3),
         timeline=describe_timeline(case, events, lost_inputs[0].commit if lost_inputs else None),
-        cause=find_usual_cause(case, verdict, baseline) if verdict.is_wrong else "",
+        cause=cause.text,
         reordered=len(findings.order_changes),
         diverted=findings.diverted_count,
         # A case with copies omits its remaining steps once the service has failed at one.
@@ -148,6 +150,8 @@ def _build_result(case: Case, verdict: Verdict, baseline: Baseline) -> Result:
         ],
         delivery=delivery,
         description=describe_case(case),
+        cause_key=cause.key,
+        printed_lines=select_printed_lines(events, ledger, baseline) if verdict.is_wrong or verdict.risk else (),
     )
 
 
@@ -181,6 +185,12 @@ def _describe_dead_letters(findings: Findings, baseline: Baseline) -> Iterator[s
         yield f"{findings.diverted_count:,} missing, and the dead letters in {topics} were not checked"
     elif diverted:
         yield f"{findings.diverted_count:,} written to {topics} instead"
-    elif findings.grown_topics and findings.fates.select_missing(Fate.LOST):
+    elif others := _list_searched_topics(findings):
         advice = "; if they are there, use distinctive values with --input" if baseline.settings.input is None else ""
-        yield f"neither these records nor their inputs were recognized in {topics}{advice}"
+        yield f"neither these records nor their inputs were recognized in {format_names('topic', others)}{advice}"
+
+
+def _list_searched_topics(findings: Findings) -> list[str]:
+    """Return the topics that might hold dead letters of lost records. The output that lacks those records cannot."""
+    lacking = {record.source for record in findings.fates.select_missing(Fate.LOST)}
+    return [topic for topic in findings.grown_topics if lacking and topic not in lacking]

@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
-from everyfault.application.explain.inputs import MAX_NAMED_INPUTS, describe_record
+from everyfault.application.explain.inputs import MAX_NAMED_CASES, describe_record
 from everyfault.application.explain.remarks import describe_failure
 from everyfault.application.verdict.accounting.missing_records import Fate
 from everyfault.application.verdict.rulebook.stops import find_new_error
@@ -37,11 +38,17 @@ def list_undelivered_inputs(verdict: Verdict) -> list[Input]:
     return [record for record in ledger.input_records if not ledger.is_committed(record)]
 
 
-def describe_skip(name: str, verdict: Verdict) -> str:
-    """Return a clause on the inputs that the service skipped in the case ``name`` by starting at the latest offset."""
-    records = list_undelivered_inputs(verdict)
-    names = format_list(list(map(describe_record, records)), MAX_NAMED_INPUTS // 2)
-    return f"at {name} it lost {format_count(len(records), 'input')}: {names}"
+def describe_skips(verdicts: Mapping[str, Verdict]) -> str:
+    """Return a clause on the inputs that the service has skipped by starting at the latest offset.
+
+    ``verdicts`` has the cases in which that happened, by name. The clause names one input as an example.
+    """
+    skipped = [list_undelivered_inputs(verdict) for verdict in verdicts.values()]
+    most = max(skipped, key=len)
+    bound = "" if all(len(records) == len(most) for records in skipped) else "up to "
+    example = f", such as {describe_record(most[0])}" if most else ""
+    names = format_list(list(verdicts), MAX_NAMED_CASES)
+    return f"at {names} it skipped {bound}{format_count(len(most), 'input')}{example}"
 
 
 def describe_stop(name: str, verdict: Verdict, baseline: Baseline) -> str:

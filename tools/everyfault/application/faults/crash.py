@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterator
-from typing import Self
+from typing import TYPE_CHECKING, Self
 
 import trio
 
@@ -14,6 +14,10 @@ from everyfault.application.run.application_process import ApplicationProcess
 from everyfault.application.run.run_context import Hold, RunContext
 from everyfault.cases.broker_apis import CONSUMER_APIS
 from mockcontroller.faults.fault import Fault
+
+if TYPE_CHECKING:
+    from everyfault.application.model.ledger import Ledger
+    from everyfault.application.verdict.comparison.compared_runs import Baseline
 
 AUTO_COMMIT_WAIT_S = 6.0
 """How long a crash waits for an auto-commit. This is a little longer than the default of auto.commit.interval.ms."""
@@ -112,6 +116,14 @@ class Crash(DeliveryFault):
         with hold_retries(run, held.request):
             await crash_after_hold(run, process, seconds, has_early_commit)
         held.release()
+
+    def describe_unseen(self, ledger: Ledger, baseline: Baseline) -> str | None:
+        """Name a long auto-commit interval, if the runs without faults commit only after their last write."""
+        apis = [request.api for request in baseline.first.ledger.requests]
+        commits_last = "OffsetCommit" in apis and "Produce" not in apis[apis.index("OffsetCommit") :]
+        if not (commits_last and self._is_before_write and self.crash_delay_s):
+            return None
+        return f"an auto-commit interval above {self.crash_delay_s:g} s (--faults '{_BEFORE} delay=SECONDS@Produce')"
 
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:

@@ -89,9 +89,9 @@ class DirectClient:
                         return response
                     outcome = summarize_errors(response)
                     if not codes <= _RETRIABLE_CODES:
-                        raise ClusterStateError(f"a broker rejected the runner's own {api} request with {outcome}")
+                        raise ClusterStateError(f"a broker rejected every-fault's own {api} request with {outcome}")
                 await trio.sleep(POLL_S)
-        raise TimeoutError(f"the runner's own {api} request still gets {outcome} after {TIMEOUT_S:g} s")
+        raise TimeoutError(f"every-fault's own {api} request still gets {outcome} after {TIMEOUT_S:g} s")
 
     def check_brokers(self) -> None:
         """Raise `ClusterStateError` if a broker is down, since no wait would bring it back."""

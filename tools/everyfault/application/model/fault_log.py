@@ -10,7 +10,7 @@ class Intervention(NamedTuple):
     """An action of the runner, as a line for the timeline of a run.
 
     The action took place after ``request_count`` requests of the attempt with the index ``attempt``. ``text`` completes
-    a sentence that begins with "the runner".
+    a sentence that begins with "every-fault".
     """
 
     attempt: int

@@ -138,6 +138,7 @@ class RunState:
         ended.
         """
         process = ApplicationProcess(timeout)
+        process.mark_output()
         self._processes.append(process)
         self._earlier_hit_count = self._count_hits()
         self._traffic.begin_attempt()
@@ -162,11 +163,23 @@ class RunState:
         The line follows the newest request of the running process. If no process is running, the line follows the end
         of the last process.
         """
+        if is_fault and not any(intervention.is_fault for intervention in self._interventions):
+            self._mark_output()
         if self._list_running():
             place = (len(self._processes) - 1, self._traffic.activity.request_count)
         else:
             place = (len(self._processes), 0)
         self._interventions.append(Intervention(*place, text, is_fault, time.time(), is_marked))
+
+    def record_request(self) -> None:
+        """Note how much the application has printed so far, since the request that has arrived may get a fault."""
+        has_fault_begun = self._count_hits() or any(intervention.is_fault for intervention in self._interventions)
+        if self._triggers and not has_fault_begun:
+            self._mark_output()
+
+    def _mark_output(self) -> None:
+        for process in self._list_running():
+            process.mark_output()
 
     @property
     def open_transactions(self) -> frozenset[Transaction]:

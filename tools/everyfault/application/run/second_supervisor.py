@@ -44,4 +44,4 @@ async def _run_process(run: RunContext) -> None:
     requests = [request for request in all_requests if connections.owns(request.peer)]
     await record_open_transactions(run, requests)
     if await remove_members(run.client, requests, is_alone=False):
-        run.state.record_intervention("ends the group session of the second instance")
+        run.state.record_intervention("removes the second instance from its group")

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from everyfault.application.run.run_fault import RunFault
     from mockcontroller.embedded.cluster import AsyncMockCluster
     from mockcontroller.exchange.received import ReceivedRequest
+    from mockcontroller.exchange.requests import Reply, RequestContext
 
 Companion = Callable[[ApplicationProcess], Awaitable[None]]
 """A task that runs beside each process of the application, and is cancelled when the process ends."""
@@ -68,7 +69,7 @@ class Supervisor:
     async def supervise(self, run: RunContext, faults: Sequence[RunFault], companion: Companion) -> FaultLog:
         """Run the application with these faults, and add its attempts to the run."""
         self._mock.clear()
-        self._mock.received.proxy_observer = run.traffic.observe
+        self._mock.received.proxy_observer = partial(_observe, run)
         async with trio.open_nursery() as nursery:
             with run.state.track_faults():
                 for fault in faults:
@@ -158,7 +159,7 @@ class Supervisor:
             self._mock.clear()
             requests = [request for request in requests if not second.owns(request.peer)]
         if await remove_members(run.client, requests, is_alone=second is None):
-            run.state.record_intervention("ends its group session")
+            run.state.record_intervention("removes the ended process from its group")
         if result.exit == 0:
             # The application has finished, so it will not commit the transactions that earlier processes left open.
             await abort_open_transactions(run)
@@ -204,6 +205,11 @@ class Supervisor:
                 "the application still sends requests after a crash has killed the command, as it does in a container; "
                 "end it, and run it directly or leave crash out of --faults"
             )
+
+
+def _observe(run: RunContext, context: RequestContext) -> Callable[[Reply | None], None]:
+    run.state.record_request()
+    return run.traffic.observe(context)
 
 
 def _is_pending(request: ReceivedRequest) -> bool:

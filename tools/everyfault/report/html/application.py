@@ -1,6 +1,6 @@
-"""The HTML report on an application, with its sections in the same order as in the text report.
+"""The HTML report on an application.
 
-The details of wrong cases are always visible, and the details of other cases are collapsed.
+The first wrong case of each cause is always visible, and the details of other cases are collapsed.
 """
 
 from __future__ import annotations
@@ -9,12 +9,14 @@ from collections.abc import Iterable
 from html import escape
 from typing import TYPE_CHECKING
 
-from everyfault.process.client_output import label_last_lines, strip_control_codes
+from everyfault.process.client_output import strip_control_codes
+from everyfault.report.cause_groups import CauseGroup, describe_further_case, group_by_cause
 from everyfault.report.headline import Tone, explain_case, label_result, qualify_verdict
 from everyfault.report.html.chart import render_chart
 from everyfault.report.html.run_details import render_output, render_requests
 from everyfault.report.reruns import RERUN_ADVICE, format_case_options
-from everyfault.report.results import Report, Result, describe_result
+from everyfault.report.results import Report, Result, describe_result, split_cause
+from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:
     from everyfault.cases.risks import Risk
@@ -22,20 +24,22 @@ if TYPE_CHECKING:
 
 def render_application_report(report: Report) -> str:
     """Return the HTML below the headline: any error, the wrong cases, the risks, all cases, warnings and coverage."""
-    wrong_cases = []
+    groups = group_by_cause(report)
+    anchors = {
+        result.name: f"cause-{number}"
+        for number, group in enumerate(groups, start=1)
+        for result in (group.first, *group.further)
+    }
     items = []
-    for index, result in enumerate(report.results):
+    for result in report.results:
         summary = _render_summary(result, report)
-        run = _render_run(result)
         if result.right:
-            items.append(f"<li><details><summary>{summary}</summary>{run}</details></li>")
+            items.append(f"<li><details><summary>{summary}</summary>{_render_run(result)}</details></li>")
         else:
-            heading = f"<h3>When {escape(explain_case(result))}</h3>"
-            wrong_cases.append(f'<section class="wrong" id="case-{index}">{heading}{run}</section>')
-            items.append(f'<li><a href="#case-{index}">{summary}</a></li>')
+            items.append(f'<li><a href="#{anchors[result.name]}">{summary}</a></li>')
     sections = {
         "Error": _render_lines((report.error or "").splitlines()),
-        "Wrong cases": "".join(wrong_cases),
+        "Wrong cases": "".join(_render_group(group, anchors[group.first.name]) for group in groups),
         "Risks": "".join(map(_render_risk, report.risks)),
         "Cases": f'<ul id="cases">{"".join(items)}</ul>' if items else "",
         "Warnings": _render_list(report.notes),
@@ -62,15 +66,39 @@ def _render_summary(result: Result, report: Report) -> str:
     return f'<span class="result {label.tone}">{label.text}</span> {escape(explain_case(result))} {name}'
 
 
+def _render_group(group: CauseGroup, anchor: str) -> str:
+    """Return the card of one cause. It shows its first case in full, and each further case collapsed."""
+    first, further = group
+    items = "".join(
+        f"<li><details><summary><code>{escape(result.name)}</code>: "
+        f"{escape(strip_control_codes(describe_further_case(result)))}</summary>"
+        f"<p>When {escape(explain_case(result))}</p>"
+        f"{'' if split_cause(result) == split_cause(first) else _render_cause(result)}"
+        f"{_render_run(result)}</details></li>"
+        for result in further
+    )
+    heading = f"<h4>{format_count(len(further), 'further case')} with the same cause</h4>"
+    return f"""
+    <section class="wrong" id="{anchor}">
+    {_render_cause(first)}
+    <h4>When {escape(explain_case(first))}</h4>
+    {_render_run(first)}
+    {f'{heading}<ul class="further">{items}</ul>' if further else ""}
+    </section>"""
+
+
+def _render_cause(result: Result) -> str:
+    cause, advice = split_cause(result)
+    paragraph = f"<p><strong>Advice:</strong> {escape(advice)}</p>" if advice else ""
+    return f"<h3>Usual cause: {escape(cause)}</h3>{paragraph}"
+
+
 def _render_run(result: Result) -> str:
-    cause = result.delivery.cause if result.delivery is not None else ""
-    advice = f"<p><strong>Usual cause:</strong> {escape(cause)}</p>" if cause else ""
     return f"""
     <p><code>{escape(result.name)}</code>: {escape(describe_result(result))}</p>
     {_render_lines(result.difference, "findings")}
     {render_chart(result.events)}
-    {advice}
-    {_render_lines(label_last_lines(result.output), "muted")}
+    {_render_lines(result.output_lines, "muted")}
     <p><strong>To reproduce:</strong> {RERUN_ADVICE}</p>
     <pre class="command">{escape(format_case_options(result))}</pre>
     {render_output(result)}

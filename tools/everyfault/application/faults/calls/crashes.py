@@ -69,7 +69,7 @@ class CrashInCall(_CrashAfterHold):
     """
 
     name = delayed_form = "crash-in-call"
-    effect = "it is killed while {request} is held"
+    effect = "{request} and all later calls hang, and then it is killed"
     usage = "'crash-in-call [delay=SECONDS]'"
 
     @classmethod
@@ -84,7 +84,7 @@ class SlowCall(_CrashAfterHold):
     """
 
     name = delayed_form = "slow-call"
-    effect = "it is killed while only {request} is held"
+    effect = "{request} hangs while later calls succeed, and then it is killed"
     usage = "'slow-call [delay=SECONDS]'"
     trigger = "a slow record that later ones overtake in a worker pool"
     is_sampled = False

@@ -54,7 +54,12 @@ def list_new_lines(output: str, baseline: Baseline) -> list[str]:
     """
     usual_forms = {form for usual in baseline.ledgers for form, _ in _read_numbers(usual)}
     lines = _CLIENT_LOG_LINE.sub("", output).splitlines()
-    return [line for line in lines if mask_numbers(_TIME.sub("", line)) not in usual_forms]
+    return [line for line in lines if mask_line(line) not in usual_forms]
+
+
+def mask_line(line: str) -> str:
+    """Return the form of a printed line: the line without its numbers, ids and times, or librdkafka's log message."""
+    return mask_numbers(_TIME.sub("", _CLIENT_LOG_LINE.sub("", line)))
 
 
 def _has_new_line(ledger: Ledger, baseline: Baseline) -> bool:
