@@ -1,4 +1,4 @@
-"""``python -m scripts.site.demo_picture``: runs the demo, and draws the run that stops for the README.
+"""``python -m scripts.site.demo_picture``: runs the demo, and draws the run that stops for the start page.
 
 ``make pictures`` runs it.
 """

@@ -145,7 +145,7 @@ def test_links_on_a_package_index_lead_to_the_files_of_the_release(installed: Pa
     links = {*markdown_links, *project_urls} - _EXTERNAL_LINKS
     files = {re.sub(f"^{_URL}/(blob|raw)/v{version}/", "", link) for link in links} - {_URL, f"{_URL}/issues"}
     assert {"docs", "CHANGELOG.md", "docs/guides/installing.md"} <= files
-    assert f"{_URL}/raw/v{version}/docs/pictures/stopped-roll.svg" in links
+    assert f"{_URL}/raw/v{version}/docs/pictures/lost-record.png" in links
     assert [file for file in files if not (ROOT / file.partition("#")[0]).exists()] == []
 
 

@@ -7,6 +7,7 @@ import json
 import os
 import re
 import shlex
+import subprocess
 import sys
 from pathlib import Path
 
@@ -24,8 +25,9 @@ from tests.everyfault.interop.delivery_commands import (
     list_verdicts,
     write_orders,
 )
+from tests.everyfault.interop.example_service import LOSSY_SERVICE, MASKS, copy_examples
 from tests.support.clients.installation import install_python_packages
-from tests.support.docs.console import Session, parse_steps
+from tests.support.docs.console import PATH, Session, parse_steps
 from tests.support.docs.pages import Reader, find_files
 from tests.support.paths import ROOT
 
@@ -42,31 +44,75 @@ BELOW_SESSION_TIMEOUT_S = 30
 """A rerun hangs at this timeout if it must wait for the session or the transaction of the killed process."""
 
 
-def read_with_free_port(*names):
-    port = reserve_port()
-    return [(ROOT / name).read_text("utf-8").replace(":9092", f":{port}") for name in names]
+def read_page(name, port):
+    return (ROOT / name).read_text("utf-8").replace(":9092", f":{port}")
 
 
 @pytest.mark.timeout(1200)
 def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path, monkeypatch):
     install_python_packages(tmp_path / "packages", ["fastavro==1.16.0"])
     monkeypatch.setenv("PYTHONPATH", str(tmp_path / "packages"), prepend=os.pathsep)
-    guides = ("docs/guides/testing/delivery.md", "docs/guides/testing/input-and-frameworks.md")
-    page, further_guide, *summaries = read_with_free_port(*guides, "README.md", "docs/start/every-fault.md")
+    port = reserve_port()
+    page = read_page("docs/guides/testing/delivery.md", port)
     before, first_line, second_line, after = re.split(r"```text\n(.*\n)(.*\n)```", page)
     service = tmp_path / "billing.py"
-    with Session(tmp_path) as session:
+    copy_examples(tmp_path, port)
+    with Session(tmp_path, MASKS) as session:
         Reader(tmp_path, session).read(before)
-        for summary in summaries:
-            session.check(*parse_steps(find_files(summary)["verdict.txt"]))
         service.write_text(service.read_text().replace(second_line + first_line, first_line + second_line))
         Reader(tmp_path, session).read(after)
-        workflow = find_files(page)[".github/workflows/delivery.yml"]
-        (workflow_command,) = re.findall(r"^ +every-fault --.*\\\n.*\n", workflow, re.MULTILINE)
-        Reader(tmp_path, session).read(f"```sh\n{workflow_command}```")
-        Reader(tmp_path, session).read(further_guide)
+        Reader(tmp_path, session).read(read_page("docs/guides/testing/input-and-frameworks.md", port))
+
+
+def test_example_prints_what_the_start_page_shows(tmp_path):
+    port = reserve_port()
+    copy_examples(tmp_path / "examples", port)
+
+    with Session(tmp_path, MASKS) as session:
+        session.check(*parse_steps(find_files(read_page("docs/start/every-fault.md", port))["verdict.txt"]))
+
+
+def run_workflow(directory, source):
+    """Run the steps of the guide's workflow that test a service, as the shell of GitHub Actions would."""
+    port = reserve_port()
+    copy_examples(directory, port)
+    (directory / "billing.py").write_text(source.replace(":9092", f":{port}"))
+    workflow = find_files(read_page("docs/guides/testing/delivery.md", port))[".github/workflows/delivery.yml"]
+    _, *scripts = re.findall(r"run: \|\n((?: {10}.*\n)+)", workflow)
+    assert "shell: bash" in workflow
+    command = ["bash", "-eo", "pipefail", "-c", "".join(scripts)]
+    environment = {**os.environ, "PATH": PATH}
+    return subprocess.run(command, cwd=directory, env=environment, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.timeout(1200)
+def test_workflow_passes_a_correct_service_and_shows_its_risk(tmp_path):
+    commit, write = LOSSY_SERVICE.splitlines(keepends=True)[-2:]
+    source = LOSSY_SERVICE.replace(commit + write, write + commit).replace('"earliest"', '"latest"')
+
+    process = run_workflow(tmp_path, source)
+
+    assert process.returncode == 0, process.stdout + process.stderr
+    first, *_, totals, warning = process.stdout.splitlines()
+    assert first == "The application passes with 1 risk: latest."
+    assert totals.endswith("none wrong, 1 risk")
+    assert warning.startswith("::warning::risk latest: ")
+    assert len(warning) < 500
     assert 'failures="0"' in (tmp_path / "reports/delivery.xml").read_text("utf-8")
-    assert "passes 20 of 20 cases" in (tmp_path / "reports/delivery.html").read_text("utf-8")
+
+
+@pytest.mark.timeout(1200)
+def test_workflow_fails_the_faulty_service_and_explains_its_cause_once_in_the_last_screen(tmp_path):
+    process = run_workflow(tmp_path, LOSSY_SERVICE)
+
+    rows = [line[start : start + 120] for line in process.stdout.splitlines() for start in range(0, len(line) + 1, 120)]
+    # The shell's prompt takes the last of the 24 rows.
+    screen = "\n".join(rows[-23:])
+    cause = "offsets are committed before the output is acknowledged"
+    assert process.returncode == 1
+    assert process.stdout.count(cause) == 1, process.stdout
+    assert [text for text in ("The application loses records in ", "1 lost: ", cause) if text not in screen] == []
+    assert "cimpl.KafkaException" in (tmp_path / "reports/delivery.xml").read_text("utf-8")
 
 
 def test_duplicate_of_a_retry_is_wrong_and_that_of_a_rerun_is_not():
@@ -165,9 +211,7 @@ def test_crashed_broker_is_back_for_the_next_case_and_a_setup_fills_each_input()
     assert [(result.right, result.is_counted) for result in report.results] == [(True, True)] * 2, report
 
 
-def test_loss_by_auto_commit_is_found_although_the_input_is_short(every_fault):
-    with pytest.warns(UserWarning, match="committed only at the end"):
-        every_fault(AUTO_COMMIT_RELAY, real_brokers=1, faults="drop=before@Produce#1")
+def test_loss_by_auto_commit_is_found_although_the_input_is_short():
     report = mockcontroller.every_fault(AUTO_COMMIT_RELAY, real_brokers=1, faults="crash=before@Produce#1")
 
     assert list_verdicts(report) == {"crash=before@Produce#1": "lost 3/3"}

@@ -12,13 +12,11 @@ import pytest
 
 from mockcontroller.real_kafka.process import reserve_port
 from tests.everyfault.command.every_fault_runs import EVERY_FAULT, run_every_fault
+from tests.everyfault.interop.example_service import LOSSY_SERVICE
 from tests.support.docs.console import PATH
-from tests.support.docs.pages import find_files
-from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.usefixtures("newest_kafka")
 
-SERVICE = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))["billing.py"]
 ARGUMENTS = "--real-brokers 1 --service --broker-listen 127.0.0.1:9092 --input-topic orders -- python billing.py"
 SASL = '"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "PLAIN", "sasl.username": "a", "sasl.password": "b"'
 
@@ -59,7 +57,9 @@ def prepare(tmp_path, monkeypatch):
 
     def replace(old, new):
         new = new.replace("CLOSED_PORT", str(closed.getsockname()[1]))
-        service, arguments = (text.replace(old, new).replace(":9092", f":{port}") for text in (SERVICE, ARGUMENTS))
+        service, arguments = (
+            text.replace(old, new).replace(":9092", f":{port}") for text in (LOSSY_SERVICE, ARGUMENTS)
+        )
         Path("billing.py").write_text(service)
         return shlex.split(arguments)
 

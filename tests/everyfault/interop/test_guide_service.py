@@ -2,22 +2,22 @@
 
 import json
 import re
-import subprocess
 import sys
 
 import pytest
 
 from mockcontroller.real_kafka.process import reserve_port
-from tests.everyfault.command.every_fault_runs import EVERY_FAULT, run_every_fault
+from tests.everyfault.command.every_fault_runs import run_every_fault
 from tests.everyfault.interop.delivery_commands import SERVICE_FLAGS
+from tests.everyfault.interop.example_service import EXAMPLES, LOSSY_SERVICE, MASKS, copy_examples
 from tests.support.browser import open_at_width, save_screenshot, wait_for_text
+from tests.support.docs.console import Session, parse_steps
 from tests.support.docs.pages import find_files
 from tests.support.paths import ROOT
 
 pytestmark = [pytest.mark.core, pytest.mark.usefixtures("newest_kafka")]
 
 PAGE = (ROOT / "docs/guides/testing/delivery.md").read_text("utf-8")
-LOSSY_SERVICE = find_files(PAGE)["billing.py"]
 CRASH_BEFORE_WRITE = "crash=before@Produce#1"
 
 
@@ -26,8 +26,7 @@ def write_service(directory, source, *options):
     port = reserve_port()
     program = directory / "billing.py"
     program.write_text(source.replace(":9092", f":{port}"))
-    (directory / "orders.txt").write_text("".join(f'{{"id": "A{n}", "amount": 125}}\n' for n in range(7001, 7021)))
-    files = ["--input", str(directory / "orders.txt"), "--html", str(directory / "report.html")]
+    files = ["--input", str(EXAMPLES / "orders.txt"), "--html", str(directory / "report.html")]
     address = ["--broker-listen", f"127.0.0.1:{port}"]
     return [*SERVICE_FLAGS, *address, *options, *files, "--", sys.executable, str(program)]
 
@@ -55,16 +54,13 @@ def test_service_that_commits_first_loses_a_record(tmp_path, request):
     save_screenshot(figure, "lost-record")
 
 
-def test_loss_and_its_cause_are_still_in_a_small_terminal_at_the_end(tmp_path):
-    arguments = write_service(tmp_path, LOSSY_SERVICE, "--fail-fast")
+def test_example_prints_what_the_readme_shows(tmp_path):
+    port = reserve_port()
+    copy_examples(tmp_path / "examples", port)
+    page = (ROOT / "README.md").read_text("utf-8").replace(":9092", f":{port}")
 
-    process = subprocess.run([EVERY_FAULT, *arguments], capture_output=True, text=True, check=False)
-
-    rows = [line[start : start + 120] for line in process.stdout.splitlines() for start in range(0, len(line) + 1, 120)]
-    # The shell's prompt takes the last of the 24 rows.
-    screen = "\n".join(rows[-23:])
-    assert [text for text in ("1 lost: ", "lost input: ", "usual cause: ") if text not in screen] == [], screen
-    assert "\n    --faults" in screen
+    with Session(tmp_path, MASKS) as session:
+        session.check(*parse_steps(find_files(page)["verdict.txt"]))
 
 
 def test_service_that_commits_last_only_repeats_a_record(tmp_path):

@@ -6,10 +6,11 @@ import pytest
 
 from scripts.site import conf
 from scripts.site.contents import TOOL_GROUPS
-from tests.support.docs.pages import read_manual
+from tests.support.docs.pages import find_files, read_manual
 from tests.support.paths import ROOT
 
 MANUAL = read_manual()
+FIRST_GUIDE = "docs/guides/testing/delivery.md"
 
 
 def test_index_of_commands_links_to_each_command():
@@ -44,6 +45,22 @@ def test_no_page_relies_on_a_name_that_only_tests_see():
         names = re.findall(r"^```\w+ test:(\S+)$", page, re.MULTILINE)
 
         assert [name for name in names if page.count(name) > 1] == []
+
+
+@pytest.mark.parametrize("name", ["README.md", FIRST_GUIDE, *(name for name in MANUAL if "/start/" in name)])
+def test_ellipsis_of_a_first_page_stands_for_whole_lines(name):
+    blocks = re.findall(r"^```.*?^```$", MANUAL[name], re.MULTILINE | re.DOTALL)
+
+    assert [line for block in blocks for line in block.splitlines() if "…" in line and line != "…"] == []
+
+
+def test_first_guide_shows_the_service_of_the_examples():
+    assert find_files(MANUAL[FIRST_GUIDE])["billing.py"] == (ROOT / "examples/billing.py").read_text("utf-8")
+
+
+@pytest.mark.parametrize("name", ["README.md", "docs/start/every-fault.md"])
+def test_example_of_every_fault_is_installed_as_in_the_first_guide(name):
+    assert find_files(MANUAL[FIRST_GUIDE])["example.sh"].startswith(find_files(MANUAL[name])["example.sh"])
 
 
 def test_site_has_the_title_of_the_readme():

@@ -71,8 +71,8 @@ def metadata_directory(tmp_path: Path) -> None:
 def replace_kafkas_tools(page: str) -> str:
     """Follow the README as a reader without Java does. repository/interop/test_readme.py runs it as it stands."""
     page = re.sub(r"\$ real-kafka \S+ kafka-cluster", "$ kafka-cluster", page)
-    page = page.replace("….ControllerIdNotRegisteredException:", "… CONTROLLER_ID_NOT_REGISTERED (136) …:")
-    return page.replace("….InvalidRequestException:", "… INVALID_REQUEST (42) …:")
+    page = re.sub(r"\S+\.ControllerIdNotRegisteredException:", "… CONTROLLER_ID_NOT_REGISTERED (136) …:", page)
+    return re.sub(r"\S+\.InvalidRequestException:", "… INVALID_REQUEST (42) …:", page)
 
 
 @pytest.mark.usefixtures("metadata_directory")

@@ -71,8 +71,9 @@ def test_examples_run_in_a_fresh_installation(command: str, environment: dict[st
 
 RUN_MOCK = "mock-controller --listen 127.0.0.1:0 --end-with-stdin </dev/null | grep ready"
 README_FILES = find_files((ROOT / "README.md").read_text("utf-8"))
+DEMO = find_files((ROOT / "docs/start/kafka-upgrade.md").read_text("utf-8"))["demo.sh"]
 INSTALL_AND_RUN_DEMO = {
-    "README": "pip install pipx\n" + README_FILES["installation.sh"] + README_FILES["demo.sh"],
+    "README": "pip install pipx\n" + README_FILES["installation.sh"] + DEMO,
     "wheel": 'pip install "$(make -s wheel)"\ncd "$OUTSIDE"\nkafka-upgrade demo\n',
     "git URL": f'cd "$OUTSIDE"\npip install "kafkaproto @ git+file://localhost{ROOT}"\nkafka-upgrade demo\n',
 }
@@ -88,8 +89,8 @@ def test_demo_and_mock_run_in_a_fresh_installation(source: str, environment: dic
 
 
 def test_installation_of_the_delivery_guide_has_the_command_and_the_client(environment, tmp_path):
-    script = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))["installation.sh"]
+    script = find_files((ROOT / "docs/guides/testing/delivery.md").read_text("utf-8"))["example.sh"]
     modules = "confluent_kafka, everyfault.application.trial"
-    checks = f"every-fault --help\npython -I -c 'import {modules}'"
+    checks = f"every-fault --help\npython -I -c 'import {modules}'\ntest -f billing.py"
 
     assert_script_succeeds(script.replace("~", str(tmp_path)) + checks, environment, cwd=ROOT)

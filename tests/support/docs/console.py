@@ -1,7 +1,8 @@
 """Runs the commands of a page's console blocks in order, and compares their output with the page.
 
 On the page, a line of ``…`` matches any lines, and ``…`` within a line any text. Runs of spaces count as one. An id of
-22 characters, or a port of 127.0.0.1, stands for the value that was first printed in its place.
+22 characters, or a port of 127.0.0.1, stands for the value that was first printed in its place. A session's ``masks``
+match further text that varies between runs, so that the page can show one real output.
 
 Servers listen on any free port, and run until they are killed or the session ends. One that the page does not put into
 the background is taken to run in another terminal.
@@ -62,7 +63,7 @@ _SERVERS = {
     "real-kafka": (_REAL_KAFKA,),
 }
 """For each server, its module, and the options that are appended to override those of the page."""
-_SYSTEM_PROGRAMS = {"cp", "grep", "rm", "sed"}
+_SYSTEM_PROGRAMS = {"cat", "cp", "grep", "rm", "sed"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -100,8 +101,9 @@ class _Server:
 class Session:
     """A working directory, and the servers that run in it. As a context manager, it kills them at the end."""
 
-    def __init__(self, directory: Path) -> None:
+    def __init__(self, directory: Path, masks: Sequence[str] = ()) -> None:
         self._directory = directory
+        self._masks = masks
         self._servers: list[_Server] = []
         self._jobs: dict[int, _Server] = {}
         self._exit_code = 0
@@ -119,9 +121,14 @@ class Session:
     def check(self, step: Step) -> None:
         """Run the command, and raise AssertionError if its output differs from the page."""
         printed = self._run(step)
-        if not self._match_and_bind_variables(step.shown, printed):
+        if not self._match_and_bind_variables([*map(self._mask, step.shown)], self._mask(printed)):
             shown = "\n".join(step.shown)
             raise AssertionError(f"$ {step.command}\non the page:\n{shown}\nprinted:\n{printed}")
+
+    def _mask(self, text: str) -> str:
+        for mask in self._masks:
+            text = re.sub(mask, "<varies>", text)
+        return text
 
     def _expand_pattern(self, word: str) -> list[str]:
         """Expand the pattern for a log and its rotated files, as a shell does."""
