@@ -13,7 +13,7 @@ If no rule covers a missing record, the record is lost and the case is wrong. A 
 and not stored is always lost, whatever the rules say.
 
 A rule without a risk relies on a fact of the run. A rule that guesses has a risk, which the report shows, and which
-may fail the trial. So a case can have the outcome ``lost`` and not be wrong.
+may fail the trial. So a case can have the outcome ``lost``, ``failed`` or ``hung`` and not be wrong.
 
 A *dead letter* is a record that another topic has gained after a failed write or a bad record, and that contains the
 whole value of an input or of a missing record. A *bad record* is a tombstone or an undecodable record in the input.
@@ -166,9 +166,9 @@ CHANGED_OUTPUT = Rule(
     "changed-output",
     fate=Fate.NOT_TRACEABLE,
     risk=None,
-    condition="The case gives the input other offsets or additional records, as `gaps` and `bad-record` do, and the "
-    "text of the output has changed. That may be correct, for example if the output contains the offset. "
-    "The output has no ids by which a loss could be told from such a change, so the case is `not-met`.",
+    condition="The case changes the input's offsets or adds records, as `gaps` and `bad-record` do, and an output "
+    "without ids has changed. That may be correct, for example if the output contains the offset, so the case is "
+    "`not-met`.",
     select=lambda records, evidence: records if find_untraced_change(records[0].source, evidence) else [],
 )
 """The output must have at least as many new records as missing ones."""
@@ -201,9 +201,8 @@ STOP_AT_BAD_RECORD = Rule(
     "stop-at-bad-record",
     fate=Fate.NOT_COMMITTED,
     risk=RiskCode.BAD_RECORD,
-    condition="The service has stopped at a tombstone or an undecodable record. It has not committed the missing "
-    "record's input, so that input is still waiting. The outcome is `failed` or `hung`, but the case is not "
-    "wrong.",
+    condition="The service has stopped at a tombstone or an undecodable record. It has not committed the input, so a "
+    "later process gets that input again.",
     select=lambda records, evidence: _select_behind_stop(records, evidence, RiskCode.BAD_RECORD),
 )
 """This rule also covers shares."""
@@ -212,8 +211,7 @@ STOP_AT_EXPIRED_OFFSET = Rule(
     fate=Fate.NOT_COMMITTED,
     risk=RiskCode.EXPIRED_OFFSET,
     condition="The service has stopped with an error, because retention has deleted the record at its committed "
-    "offset. It has not committed the missing record's input, so that input is still waiting. The outcome "
-    "is `failed` or `hung`, but the case is not wrong.",
+    "offset. It has not committed the input, so that input is still waiting.",
     select=lambda records, evidence: _select_behind_stop(records, evidence, RiskCode.EXPIRED_OFFSET),
 )
 """This rule also covers shares."""
@@ -257,29 +255,32 @@ UNPROCESSED_SHARE = Rule(
     "unprocessed-share",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.NO_OUTPUT,
-    condition="The missing records have no ids, so only their number can be checked. For example, three records are "
-    "missing, and three inputs have expired or are waiting for a full batch. The numbers agree, but nothing "
-    "proves that the missing records belong to those inputs.",
+    condition="Some inputs rightly have no output, because they have expired or are still waiting. The missing "
+    "records cannot be traced to any input, but there are no more of them than those inputs would have produced. For "
+    "example, three inputs have expired, and three records are missing. Other inputs might have lost those records "
+    "instead.",
     select=lambda records, evidence: _select_share(records, evidence, lambda _: True),
 )
 OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
-    condition="The input's id has reached the output, but in a record that may be an error message, such as `failed "
-    "to process A7001`. That record combines the inputs differently than without faults, and has new words. Or the "
-    "output varies or the case is `bad-record`, and the record has other words than without faults. The rule also "
-    "applies if the input needs several results, and a record does not show whether each of them has arrived.",
+    condition="The input's id has reached the output, but in a record that may not be its result. For example, the "
+    "output has `failed to process A7001` in place of `invoice for A7001`. Or a transfer needs a debit and a credit, "
+    "and its two records might both be the debit.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
-"""`rewordings` has the conditions for an output that varies, and for a run with a bad record."""
+"""This rule applies only where the whole text of the record cannot be compared, since a change is otherwise unexpected.
+
+`id_comparison` has the conditions for a regrouped record, which has new words or may repeat another result of its
+input. `rewordings` has those for an output that varies, and for a run with a bad record.
+"""
 QUIET_AT_BAD_RECORD = Rule(
     "quiet-at-bad-record",
     fate=Fate.LOST,
     risk=RiskCode.BAD_RECORD,
     condition="The service is idle after a tombstone or an undecodable record, and does not commit offsets as it "
-    "works. So nothing shows whether the service is stuck, or has dropped the missing records. The outcome "
-    "is `hung`, but the case is not wrong.",
+    "works. So nothing shows whether the service is stuck, or has dropped the missing records.",
     select=lambda records, evidence: records if has_stopped_without_offsets(records, evidence.ledger) else [],
 )
 """The service must have committed none of the missing inputs, and the last input of a partition may be among them."""
@@ -297,9 +298,8 @@ UNFINISHED = Rule(
     "unfinished",
     fate=Fate.LOST,
     risk=None,
-    condition="The application has failed or hung, so a later process might still deliver the record. The outcome of "
-    "the case is therefore `failed` or `hung`, which is usually wrong too. The input still has the fate "
-    "`lost`, since this run did not deliver its output.",
+    condition="The application has failed or hung, so a later process might still deliver the record. The outcome is "
+    "`failed` or `hung` in place of `lost`, and the case is usually still wrong.",
     select=_select_unfinished,
 )
 """The case is not wrong if a stop at a bad record or an expired offset, or an endless fault, explains the outcome.
