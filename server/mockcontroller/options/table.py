@@ -4,7 +4,7 @@ The table defines the flags of ``mock-controller``, the keywords of `mockcontrol
 the per-node settings of ``--nodes``. ``make generate`` derives ``typed.py`` and the reference page from it.
 
 The table and its validation share a module because every start needs both, and the number of modules that are imported
-at startup is limited. CONTRIBUTING.md explains how to add an option.
+at startup is limited. docs/dev/recipes.md explains how to add an option.
 """
 
 from __future__ import annotations

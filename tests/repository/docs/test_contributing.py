@@ -1,4 +1,4 @@
-"""The packages and files that CONTRIBUTING.md and the architecture page name exist, and `make` lists its targets."""
+"""The packages and files that the contributor's pages name exist, and `make` lists its targets."""
 
 import re
 import subprocess
@@ -10,6 +10,7 @@ from tests.support.paths import ROOT
 
 CONTRIBUTING = (ROOT / "CONTRIBUTING.md").read_text("utf-8")
 ARCHITECTURE = (ROOT / "docs/dev/architecture.md").read_text("utf-8")
+RECIPES = (ROOT / "docs/dev/recipes.md").read_text("utf-8")
 MOCK = ROOT / "server" / "mockcontroller"
 TOOLS = ROOT / "tools"
 
@@ -46,7 +47,7 @@ def test_architecture_lists_the_packages_in_the_order_of_their_layers():
     assert [layer_numbers[package] for package in list_documented_packages()] == sorted(layer_numbers.values())
 
 
-@pytest.mark.parametrize("page", [CONTRIBUTING, ARCHITECTURE], ids=["contributing", "architecture"])
+@pytest.mark.parametrize("page", [CONTRIBUTING, ARCHITECTURE, RECIPES], ids=["contributing", "architecture", "recipes"])
 def test_named_files_exist(page):
     names = set(re.findall(r"`([\w./-]+)`", page))
     # These two stand for several modules each.
@@ -57,6 +58,13 @@ def test_named_files_exist(page):
 
     assert len(paths) > 10, "each page names many files, so the pattern must have missed them"
     assert missing == []
+
+
+def test_contributing_links_to_each_recipe():
+    linked_anchors = re.findall(r"\(docs/dev/recipes\.md#([\w-]+)\)", CONTRIBUTING)
+    headings = re.findall(r"^## (.*)$", RECIPES, re.MULTILINE)
+
+    assert sorted(linked_anchors) == sorted(heading.lower().replace(" ", "-") for heading in headings)
 
 
 def test_make_help_lists_each_target_in_one_group():

@@ -1,6 +1,6 @@
 """The shape of a check: what it records before a restart, how it compares afterwards, and its stored form.
 
-CONTRIBUTING.md has the recipe for a new one.
+docs/dev/recipes.md has the recipe for a new one.
 """
 
 from __future__ import annotations
