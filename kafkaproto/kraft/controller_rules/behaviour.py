@@ -36,7 +36,8 @@ class Behaviour(NamedTuple):
         """Return whether a guard applies.
 
         Stock Kafka has no guard up to 4.4, so a vanilla node ignores the default guards, which include ``static``.
-        Selecting ``live`` alone simulates later releases, which reject voters (KAFKA-20865).
+        Selecting ``live`` alone rejects voters, as later releases will (KAFKA-20865). Their order of checks is not
+        measured.
         """
         if not self.patched and "static" in self.guards:
             return False
