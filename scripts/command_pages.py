@@ -190,6 +190,8 @@ def _format_value(action: argparse.Action) -> str:
         return ""
     if isinstance(action, argparse._SubParsersAction):
         return "COMMAND"
+    if isinstance(action.metavar, tuple):
+        return " ".join(action.metavar)
     choices = "|".join(map(str, action.choices or ()))
     value = str(action.metavar or choices or action.dest.upper())
     forms: dict[object, str] = {"?": f"[{value}]", "*": f"[{value} ...]", "+": f"{value} ..."}

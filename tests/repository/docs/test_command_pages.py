@@ -25,6 +25,13 @@ def test_page_has_a_heading_for_each_option_of_the_help(program):
     assert options <= set(re.findall(r"--[\w-]+", headings))
 
 
+@pytest.mark.parametrize("program", PARSERS)
+def test_no_heading_shows_its_placeholders_as_a_tuple(program: str) -> None:
+    page = (ROOT / f"docs/reference/commands/{program}.md").read_text("utf-8")
+
+    assert re.findall(r"^#+ `.*\('.*", page, re.MULTILINE) == []
+
+
 @pytest.mark.parametrize("usage", ["mock-broker [OPTIONS]", "kafka-features [GLOBAL OPTIONS] describe [OPTIONS]"])
 def test_usage_shows_subcommands_only_where_they_belong(usage):
     program = usage.split()[0]
