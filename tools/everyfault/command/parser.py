@@ -54,6 +54,13 @@ examples:
 """
 
 _EPILOG = """\
+when --setup runs:
+  With real brokers, it runs before each run if:
+    - the setup has a placeholder for a topic, a group or {work_dir};
+    - the application has a fixed broker address or fixed topic names, or uses {work_dir}; or
+    - you pass --dependency, --output-command, or --output-http with a TARGET.
+  Otherwise it runs once, and each run starts with its changes.
+
 placeholders in the command:
   {bootstrap_controller}  the addresses of all controllers
   {bootstrap_server}      the broker listeners, over the same state
@@ -81,10 +88,7 @@ class _Parser(OneLineParser):
     def format_help(self) -> str:
         lines = [f"options of the mock, which {MOCK_PROGRAM} --help describes:"]
         for heading, options in _list_mock_options().items():
-            text = f"{heading}: {' '.join(option.flag for option in options)}"
-            lines += textwrap.wrap(
-                text, _BRIEF_WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False
-            )
+            lines.append(_wrap_item(f"{heading}: {' '.join(option.flag for option in options)}"))
         lines += ["", "defaults that differ from the mock's:"]
         lines += [
             f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
@@ -101,7 +105,8 @@ def build_parser() -> argparse.ArgumentParser:
 
 
 def _build_own_parser(parser_class: type[OneLineParser]) -> OneLineParser:
-    parser = parser_class(prog=PROGRAM, usage=_USAGE, description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
+    epilog = f"{_describe_faults()}\n\n{_EPILOG}"
+    parser = parser_class(prog=PROGRAM, usage=_USAGE, description=_DESCRIPTION, epilog=epilog, allow_abbrev=False)
     _add_application_options(parser)
     _add_input_options(parser)
     _add_output_options(parser)
@@ -109,6 +114,31 @@ def _build_own_parser(parser_class: type[OneLineParser]) -> OneLineParser:
     _add_case_options(parser)
     _add_report_options(parser)
     return parser
+
+
+def _describe_faults() -> str:
+    """Return the sections of the help that list the values of ``--faults``, and its defaults."""
+    sections = {
+        "values of --faults": (
+            f"The actions of {MOCK_PROGRAM} --fault are faults here too, such as drop=after.",
+            "broker-errors injects errors that clients should retry, such as NOT_COORDINATOR.",
+            f"These need real brokers: {format_names_for_help(needs_service=False)}.",
+            f"These need --service: {format_names_for_help(needs_service=True)}.",
+            "With backlog, leader-churn and group-churn, the service gets invented records.",
+        ),
+        "default faults": (
+            f"An admin client gets {DEFAULT_FAULTS.replace(',', ', ')}.",
+            "At a broker it also gets stale-read, which only warns unless --faults names it.",
+            f"An application gets {format_defaults().replace(',', ', ')}.",
+            "It also gets rejected-batch at each topic that it writes, and faults at --dependency and --output-http.",
+            "A service gets only some of those cases, and others that need --service. --faults all adds the rest.",
+        ),
+    }
+    return "\n\n".join("\n".join([f"{heading}:", *map(_wrap_item, items)]) for heading, items in sections.items())
+
+
+def _wrap_item(text: str) -> str:
+    return textwrap.fill(text, _BRIEF_WIDTH, initial_indent="  ", subsequent_indent="    ", break_on_hyphens=False)
 
 
 def _add_application_options(parser: argparse.ArgumentParser) -> None:
@@ -274,24 +304,16 @@ def _add_case_options(parser: argparse.ArgumentParser) -> None:
     group.add_argument(
         "--faults",
         metavar="FAULT,...",
-        help="faults to inject, each written as for mock-controller --fault; FAULT@REQUEST limits one to a request, "
-        "as in elect@UnregisterController#1, and + combines two; broker-errors stands for errors such as "
-        f"NOT_COORDINATOR; with --real-brokers there are also {format_names_for_help(needs_service=False)}, "
-        f"and with --service {format_names_for_help(needs_service=True)}; "
-        "a service gets only a few default cases, unless this is 'all'; "
-        "backlog and the churns give it invented records; "
-        f"default: {DEFAULT_FAULTS}, and at brokers stale-read, which only warns unless you name it; "
-        f"or with --real-brokers {format_defaults()}, rejected-batch for each written topic, and the faults at "
-        "the calls to --dependency and --output-http",
+        help="the faults to inject. FAULT@REQUEST limits a fault to one request, as in elect@UnregisterController#1. "
+        "FAULT+FAULT injects two faults in one run. The faults and the defaults are listed below",
     )
     group.add_argument("--fail-fast", action="store_true", help="end after the first wrong case")
     group.add_argument(
         "--setup",
         metavar="COMMAND",
-        help="prepare the runs with this command, which gets no faults; it takes the same placeholders, and is split "
-        "into arguments as by a shell; it runs before each run if it has a placeholder for a topic or group, or with "
-        "fixed names, {work_dir}, --dependency, --output-command or a TARGET of --output-http; otherwise it runs only "
-        "once, and every run starts with its changes; default: none",
+        help="a command that prepares the runs, for example by emptying a table. It gets no faults, and takes the same "
+        "placeholders. It runs without a shell, but you quote its arguments as in one. The notes below say when it "
+        "runs; default: none",
     )
     group.add_argument(
         "--pairs",

@@ -102,7 +102,7 @@ class TestNewFault:
         assert {"rare", "blackout"}.intersection(report.coverage.not_tried) == {"rare"}
 
     def test_help_lists_it(self):
-        assert "blackout, rare, and with --service" in " ".join(build_parser().format_help().split())
+        assert "blackout, rare. These need --service" in " ".join(build_parser().format_help().split())
 
 
 def test_no_two_faults_share_a_name_or_a_rank():
