@@ -14,10 +14,12 @@ import textwrap
 from collections.abc import Collection, Iterator
 from pathlib import Path
 
+from everyfault.command.parser import PROGRAM as EVERY_FAULT_PROGRAM
+from everyfault.command.parser import describe_mock_defaults
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
 from kafkaupgrade.text.phrases import capitalize
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
-from mockcontroller.options.table import OPTIONS, Option, Scope
+from mockcontroller.options.table import GROUPS, OPTIONS, Option, Scope
 from scripts.pages import MARKER, REFERENCE, render_table
 
 _UNLISTED_ACTIONS = (argparse._HelpAction, argparse._SubParsersAction)
@@ -61,6 +63,10 @@ def _render_command(
     if name == MOCK_PROGRAM:
         yield from _render_overview(parser)
     yield from _render_arguments(name, parser, heading + "#", described)
+    if name == EVERY_FAULT_PROGRAM:
+        yield f"{heading}# Options of the mock"
+        yield f"Most options of [{MOCK_PROGRAM}]({MOCK_PROGRAM}.md) apply too. `{name} --help` lists those that do."
+        yield from _render_text(describe_mock_defaults())
     if parser.epilog:
         yield f"{heading}# Notes"
         yield from _render_text(parser.epilog)
@@ -129,7 +135,8 @@ def _render_arguments(
     """Yield each group of arguments. An option that the page has already described gets only a link."""
     for group in parser._action_groups:
         actions = sorted(filter(_is_listed, group._group_actions), key=lambda action: not _is_essential(parser, action))
-        if not actions:
+        is_on_the_mocks_page = name == EVERY_FAULT_PROGRAM and group.title in GROUPS
+        if not actions or is_on_the_mocks_page:
             continue
         yield f"{heading} {capitalize(group.title or 'options')}"
         yield from _render_text(group.description or "")

@@ -16,7 +16,7 @@ def test_page_has_a_heading_for_each_option_of_the_help(program):
     subcommands = subparsers.choices if subparsers else {}
     parsers = [PARSERS[program], *(parser for name, parser in subcommands.items() if name not in PARSERS)]
     help_text = "".join(parser.format_help() for parser in parsers)
-    options = set(re.findall(r"^  (--[\w-]+)", help_text, re.MULTILINE)) - {"--version"}
+    options = set(re.findall(r"^  (--[\w-]+)[ ,\n]", help_text, re.MULTILINE)) - {"--version"}
 
     page = (ROOT / f"docs/reference/commands/{program}.md").read_text("utf-8")
     headings = " ".join(re.findall(r"^#+ `.*", page, re.MULTILINE))
@@ -45,6 +45,13 @@ def test_shared_options_are_described_once_and_after_the_bootstrap_options():
 
     assert flags[:2] == ["--bootstrap-server", "--bootstrap-controller"]
     assert flags.count("--connect-to") == 1
+
+
+def test_page_of_every_fault_links_to_the_options_of_the_mock_instead_of_repeating_them() -> None:
+    page = (ROOT / "docs/reference/commands/every-fault.md").read_text("utf-8")
+
+    assert "](mock-controller.md)" in page
+    assert "--guards" not in page
 
 
 def test_overview_of_the_mock_links_to_each_of_its_options():

@@ -89,11 +89,14 @@ class _Parser(OneLineParser):
         lines = [f"options of the mock, which {MOCK_PROGRAM} --help describes:"]
         for heading, options in _list_mock_options().items():
             lines.append(_wrap_item(f"{heading}: {' '.join(option.flag for option in options)}"))
-        lines += ["", "defaults that differ from the mock's:"]
-        lines += [
-            f"  {OPTIONS[name].flag}: {text}" for name, text in _DEFAULT_TEXTS.items() if name not in _APPLICATION_HELP
-        ]
-        return "\n".join([_build_own_parser(OneLineParser).format_help(), *lines, ""])
+        return "\n".join([_build_own_parser(OneLineParser).format_help(), *lines, "", describe_mock_defaults(), ""])
+
+
+def describe_mock_defaults() -> str:
+    """Return the section of the help on those options of the mock that have another default here."""
+    names = [name for name in _DEFAULT_TEXTS if name not in _APPLICATION_HELP]
+    lines = [f"  {OPTIONS[name].flag}: {_DEFAULT_TEXTS[name]}" for name in names]
+    return "\n".join(["defaults that differ from the mock's:", *lines])
 
 
 def build_parser() -> argparse.ArgumentParser:
