@@ -271,7 +271,7 @@ FORMS = (
         command="python -m tests.everyfault.long_forms.failure_points",
         needs=_ALL_CLIENTS,
         duration="20 minutes",
-        page="docs/reference/client-fault-results.md",
+        page="docs/dev/client-fault-results.md",
     ),
     Form(
         name="delivery-test",

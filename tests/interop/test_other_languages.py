@@ -28,7 +28,7 @@ from tests.support.programs import require_program
         ("dev/codec-tests", "go"),
         pytest.param("guides/testing/nodejs", "node", marks=pytest.mark.core),
         pytest.param("reference/control", "curl", marks=pytest.mark.core),
-        ("reference/client-fault-results", "mvn"),
+        ("dev/client-fault-results", "mvn"),
     ],
 )
 def test_examples_print_the_documented_output(page: str, programs: str, tmp_path: Path) -> None:

@@ -1,4 +1,4 @@
-"""Runs ``every-fault`` with many clients, and writes ``docs/reference/client-fault-results.md``.
+"""Runs ``every-fault`` with many clients, and writes ``docs/dev/client-fault-results.md``.
 
 ``every-fault`` repeats a command with each fault at each of its requests. It fills in placeholders such as
 ``{bootstrap_server}`` and ``{directory:ID}`` from the mock. The mock's behaviour is "vanilla" (Apache Kafka) for

@@ -1,4 +1,4 @@
-"""Writes the two tables of ``docs/reference/client-fault-results.md`` from the reports of ``every-fault``."""
+"""Writes the two tables of ``docs/dev/client-fault-results.md`` from the reports of ``every-fault``."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import NamedTuple, TypedDict
 from tests.support.clients.tables import format_table, replace_generated_text
 from tests.support.paths import ROOT
 
-PAGE_PATH = ROOT / "docs/reference/client-fault-results.md"
+PAGE_PATH = ROOT / "docs/dev/client-fault-results.md"
 
 _SUMMARY_TITLES = ("Client", "Command", "Cases", "Wrong")
 _FAILURE_TITLES = ("Client", "Command", "Outcome", "Cases")

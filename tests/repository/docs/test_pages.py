@@ -39,7 +39,6 @@ TESTED_ELSEWHERE = {
     "docs/guides/libraries/fixtures.md": "interop/test_other_languages.py",
     "docs/guides/forks/schema-overlays.md": "mock/node/test_overlay_adapter.py",
     "docs/reference/control.md": "interop/test_other_languages.py",
-    "docs/reference/client-fault-results.md": "interop/test_other_languages.py",
 }
 """The pages whose examples need a setup of their own, each with the module that runs them."""
 
