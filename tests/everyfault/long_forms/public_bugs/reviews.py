@@ -44,9 +44,9 @@ REVIEWS: Mapping[str, Review] = {
     "platformatic-228": Review(
         ["gaps@Input#*", "backlog@Input#*"],
         is_race=True,
-        note="The stall is a race: of five trials, three found it at `gaps`, one at `backlog`, and one not at all."
+        note="The stall is a race, so a trial may find it at `gaps`, at `backlog`, or not at all."
         " At `gaps`, `every-fault` wrongly blames the offsets. The cause is in the stream's `resume()`: with only"
-        " that method repaired, the faulty release passes that case in 10 of 10 tries."
+        " that method repaired, the faulty release passes that case."
         " The bug matches the linked report only by its symptom and trigger.",
     ),
     "librdkafka-4425": Review(
