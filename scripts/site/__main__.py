@@ -20,6 +20,9 @@ ROOT = Path(__file__).resolve().parents[2]
 PAGES = ROOT / "build/pages"
 SITE = ROOT / "build/site"
 
+_NO_SEARCH = "---\nno-search: true\n---\n\n"
+"""The front matter that keeps a page out of the search results."""
+
 
 def main() -> int:
     """Build the site, and return Sphinx's exit code."""
@@ -44,14 +47,26 @@ def _collect_pages() -> None:
     (PAGES / "index.md").write_text(_read_root_page("README.md"), "utf-8")
     for path in PAGES.rglob("*.md"):
         path.write_text(_add_captions(path.read_text("utf-8")), "utf-8")
+    # The contributors' pages share most words with the manual, and would bury it in the search results.
+    for path in (PAGES / "dev").rglob("*.md"):
+        path.write_text(_NO_SEARCH + path.read_text("utf-8"), "utf-8")
     _add_sidebar()
 
 
 def _add_sidebar() -> None:
-    """List a tool's pages below its start page. The sidebar folds those pages, so that all tools fit on one screen."""
+    """List each tool's start page, guides and reference. The last two are folded, so that all tools fit on a screen."""
     for group, (start_page, *pages) in TOOL_GROUPS.items():
-        _append_toctree("index.md", f":caption: {group}", [start_page])
-        _append_toctree(f"{start_page}.md", "", [f"/{page}" for page in pages])
+        guides = [page for page in pages if page.startswith("guides/")]
+        reference = [page for page in pages if page not in guides]
+        entries = [start_page]
+        for label, section_pages in (("Guides", guides), ("Reference", reference)):
+            # The theme folds pages only below another page.
+            section = f"{start_page}-{label.lower()}"
+            lines = [f"# {group}: {label.lower()}", "", "```{toctree}", ":maxdepth: 1", ""]
+            lines += [*(f"/{page}" for page in section_pages), "```", ""]
+            (PAGES / f"{section}.md").write_text(_NO_SEARCH + "\n".join(lines), "utf-8")
+            entries.append(f"{label} <{section}>")
+        _append_toctree("index.md", f":caption: {group}", entries)
     _append_toctree("index.md", ":caption: Project", PROJECT_PAGES)
     for name, pattern in SUBPAGES.items():
         _append_toctree(name, ":glob:", [pattern])
