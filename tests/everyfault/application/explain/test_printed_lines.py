@@ -37,6 +37,7 @@ def judge(*attempts):
     [
         pytest.param(["10:06:00 INFO stored A2"] * 50 + JAVA, JAVA[1:], id="Java"),
         pytest.param(PYTHON, PYTHON[2:], id="Python"),
+        pytest.param(["ERROR skipped", *PYTHON, "got A3"], ["ERROR skipped", PYTHON[2]], id="logged exception"),
         pytest.param(["10:06:59 ERROR no metrics port 9405", "failed to store A2"], ["failed to store A2"], id="usual"),
         pytest.param(["%3|1.5|FAIL|rdkafka#1| error: down", "ERROR lost A2"], ["ERROR lost A2"], id="librdkafka"),
         pytest.param(["10:06:00 INFO stored A3", "skipping A2"], ["got A2", "skipping A2"], id="no error"),

@@ -201,7 +201,7 @@ class _Tracer:
                 "check each result; after a failure, write the whole record to another topic, exit with an error "
                 "before the commit, or retry until the write succeeds"
             )
-        return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, advice)
+        return History(HistoryKind.COMMITTED_AFTER_FAILURE, fact, advice, f"commit after {subject} has failed")
 
     def _explain_commit_before_write(self, commit: Commit, source: str, writes: list[Write]) -> History:
         state = "acknowledged" if source in self._ledger.logs else "stored"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from everyfault.application.verdict.rulebook.callers import mask_line
@@ -13,8 +14,8 @@ if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
     from everyfault.application.verdict.comparison.compared_runs import Baseline
 
-_ERROR_LINE_COUNT = 3
-"""The number of lines that are shown of an error. Java prints an exception and its place below the log message."""
+_MAX_MESSAGES = 3
+"""The number of messages that are shown of an error, such as a log message, its exception and the exception's cause."""
 _LATER_LINE_COUNT = 2
 
 
@@ -31,13 +32,20 @@ def select_printed_lines(events: Sequence[Event], ledger: Ledger, baseline: Base
         lines = attempt.result.fault_output.after
         for index, line in enumerate(lines):
             if is_error_line(line) and mask_line(line) not in usual_forms:
-                return list(map(shorten_line, lines[index : index + _ERROR_LINE_COUNT]))
+                return list(map(shorten_line, _summarize_error(lines[index:])))
     was_running = earlier_kinds.count(EventKind.START) > earlier_kinds.count(EventKind.END)
     if not was_running:
         return []
     before, after = attempts[0].result.fault_output
     new_lines = [line for line in after if mask_line(line) not in usual_forms]
     return list(map(shorten_line, [*before, *(new_lines or after)[:_LATER_LINE_COUNT]]))
+
+
+def _summarize_error(lines: Sequence[str]) -> list[str]:
+    """Return the messages of the error with which the lines begin. A single message gets its first detail too."""
+    block = list(takewhile(lambda line: is_error_line(line) or line.startswith((" ", "\t", "Traceback ")), lines))
+    messages = list(filter(is_error_line, block))
+    return messages[:_MAX_MESSAGES] if len(messages) > 1 else block[:2]
 
 
 def _collect_usual_forms(baseline: Baseline) -> set[str]:

@@ -295,7 +295,7 @@ def _describe_latest(baseline: Baseline, verdicts: Mapping[str, Verdict]) -> str
     remedy = baseline.second.ledger.latest_remedy
     if remedy is None:
         return None
-    hazard = "the application starts at the latest offset, and so skips records if a partition has no committed offset"
+    hazard = "the application starts at the latest offset, and so skips records whenever it has no valid offset"
     skips = [describe_skips(verdicts)] if verdicts else []
     scope = "the other cases" if skips else "this trial"
     setting = "auto.offset.reset=earliest"
