@@ -53,3 +53,15 @@ def test_service_that_waits_for_a_real_response_gets_that_request_in_its_error()
 def test_service_that_stops_halfway_gets_its_numbers_in_its_error():
     with pytest.raises(BaselineFailedError, match=r"(?s)of 20 input records, written 10 and committed 10.*its last"):
         judge("half", timeout=10)
+
+
+@pytest.mark.parametrize("padding", ["0", "5000"], ids=["buffered", "followed by a long log"])
+def test_wrong_case_quotes_the_error_at_its_fault(padding, monkeypatch):
+    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
+    command = build_command("chatty_relay.py", padding)
+
+    report = every_fault(command, input=ORDERS, faults="rejected-batch@Produce#2", **SERVICE_OPTIONS)
+
+    assert "  its output around the fault:\n    could not write the invoice, error INVALID_RECORD\n  1 lost" in str(
+        report
+    )

@@ -51,7 +51,7 @@ def test_pass_with_a_risk_is_called_neither_a_loss_nor_a_failure(outcome):
     text = str(build_report(OK, LOST._replace(wrong=0, outcome=outcome), risks=[RISK._replace(cases=[CRASH])]))
 
     assert text.startswith(
-        "The application passes with 1 risk: latest.\nIt passes 1 of 2 cases, and shows a risk in 1."
+        "The application passes with 1 risk: latest.\nNo case is wrong, but a risk appears in 1 of 2 cases."
     )
     assert "risk  it is killed" in text
     assert re.findall(r"\b(lost|loses|fail|hung|hangs)", text) == []

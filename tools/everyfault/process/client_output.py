@@ -22,7 +22,7 @@ _ERROR_LINE = re.compile(
     re.VERBOSE,
 )
 
-_ERROR_WORD = re.compile(r"\b(?:error|exception|fatal|panic|failed)\b", re.IGNORECASE)
+_ERROR_WORD = re.compile(r"\b(?:err|error|exception|fatal|severe|critical|panic|failed)\b", re.IGNORECASE)
 _MAX_LINE_LENGTH = 400
 
 _CONTROL_CODE = re.compile(

@@ -55,8 +55,9 @@ def state_verdict(report: Report) -> Label:
         return Label("There is no verdict.", Tone.BAD)
     if report.risks:
         return Label(f"{subject} passes with {_name_risks(report.risks)}.", Tone.WARNING)
-    is_complete = all(result.is_counted for result in report.results)
-    return Label(f"{subject} {_count_passes(report)}.", Tone.GOOD if is_complete else Tone.WARNING)
+    passed_count = sum(result.is_counted for result in report.results)
+    sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}."
+    return Label(sentence, Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
 
 
 def qualify_verdict(report: Report) -> Iterator[str]:
@@ -70,8 +71,8 @@ def qualify_verdict(report: Report) -> Iterator[str]:
         yield f"Error: {first_line.rstrip('.:')}."
     if report.risks and not report.wrong:
         doubtful_count = sum(_is_doubtful(result, report) for result in report.results)
-        others = f", and shows a risk in {doubtful_count}" if doubtful_count else ""
-        yield f"It {_count_passes(report)}{others}."
+        share = f"{doubtful_count} of {format_count(len(report.results), 'case')}"
+        yield f"No case is wrong, but a risk appears in {share}." if doubtful_count else "No case is wrong."
     allowed = [result for result in report.results if result.is_tolerated and not _is_doubtful(result, report)]
     for outcome, count in _count_outcomes(allowed):
         option = " (see --exactly-once)" if outcome is Outcome.DUPLICATED else ""
@@ -112,11 +113,6 @@ def explain_case(result: Result) -> str:
     if result.delivery is not None and not result.delivery.triggered:
         return f"{result.description} (this did not take full effect)"
     return result.description
-
-
-def _count_passes(report: Report) -> str:
-    passed_count = sum(result.is_counted and not _is_doubtful(result, report) for result in report.results)
-    return f"passes {passed_count} of {format_count(len(report.results), 'case')}"
 
 
 def _is_doubtful(result: Result, report: Report) -> bool:

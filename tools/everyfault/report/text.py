@@ -63,11 +63,11 @@ def _list_application_lines(report: Report, width: int) -> Iterator[Text]:
     lines = [headline, *_list_overview_lines(report, width)]
     for group in groups:
         lines += _list_group_lines(group, report)
-    yield from lines
+    yield from (*lines, Text())
     row_count = sum(len(row) // _SMALL_SCREEN.columns + 1 for line in lines for row in line.plain.split("\n"))
-    # The totals and the shell's prompt take two more rows.
-    if row_count + 2 > _SMALL_SCREEN.lines:
-        yield from (Text(), headline)
+    # The blank line, the totals and the shell's prompt take three more rows.
+    if row_count + 3 > _SMALL_SCREEN.lines:
+        yield headline
         # A single cause stands directly above.
         yield from map(_summarize_group, groups if len(groups) > 1 else ())
 

@@ -69,6 +69,14 @@ def test_failed_case_also_shows_the_last_output():
     assert result.output_lines == ["its output around the fault:", "  ERROR 1", "its last output:", "  locked"]
 
 
+def test_failed_cases_share_a_cause_only_if_their_errors_are_of_one_kind():
+    outputs = ["FileExistsError: /tmp/abc/lock", "FileExistsError: /tmp/xyz/lock", "JSONDecodeError: line 1"]
+
+    first, second, third = (judge(build_attempt("Produce", exit_code=1, output=text)).cause_key for text in outputs)
+
+    assert first == second != third
+
+
 @pytest.mark.parametrize("ending", ["", "\nNode.js v22.11.0\n"])
 def test_exit_of_nodejs_is_quoted_by_its_error(ending):
     assert describe_failure(ClientResult(1, NODE + ending)) == (

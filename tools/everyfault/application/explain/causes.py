@@ -16,8 +16,10 @@ from everyfault.application.model.transfers import WriteState
 from everyfault.application.verdict.accounting.missing_records import Fate
 from everyfault.application.verdict.comparison.accepted_calls import is_unaccepted
 from everyfault.application.verdict.comparison.replays import is_deletion
+from everyfault.application.verdict.rulebook.callers import mask_line
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Point
+from everyfault.process.client_output import quote_last_error
 from kafkaproto.protocol.error_codes import ErrorCode
 
 if TYPE_CHECKING:
@@ -52,6 +54,10 @@ def find_usual_cause(case: Case, verdict: Verdict, baseline: Baseline) -> Cause:
     explanation = _explain(case, verdict, baseline)
     if isinstance(explanation, History):
         return Cause(f"{explanation.fact}; {explanation.advice}", explanation.mistake or explanation.advice)
+    if verdict.outcome is Outcome.FAILED:
+        # The text only refers to the output, so the kind of the error there tells the causes apart.
+        error_kind, _, _ = mask_line(quote_last_error(verdict.account.ledger.result.output)).partition(": ")
+        return Cause(explanation, f"{explanation} {error_kind}")
     return Cause(explanation, explanation)
 
 
