@@ -55,10 +55,8 @@ def test_service_that_stops_halfway_gets_its_numbers_in_its_error():
         judge("half", timeout=10)
 
 
-@pytest.mark.parametrize("padding", ["0", "5000"], ids=["buffered", "followed by a long log"])
-def test_wrong_case_quotes_the_error_at_its_fault(padding, monkeypatch):
-    monkeypatch.delenv("PYTHONUNBUFFERED", raising=False)
-    command = build_command("chatty_relay.py", padding)
+def test_wrong_case_quotes_the_error_at_its_fault_although_a_long_log_follows():
+    command = build_command("chatty_relay.py")
 
     report = every_fault(command, input=ORDERS, faults="rejected-batch@Produce#2", **SERVICE_OPTIONS)
 

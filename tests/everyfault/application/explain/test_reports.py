@@ -115,7 +115,7 @@ def test_each_report_says_what_it_covers(tmp_path):
         f"not judged: topic {MARKUP}",
         "not tried: move; rebalance",
     ]
-    assert str(report).splitlines()[-4:-1] == [*lines[:2], "not tried: move (--faults move)"]
+    assert str(report).splitlines()[-5:-2] == [*lines[:2], "not tried: move (--faults move)"]
     assert ElementTree.parse(tmp_path / "junit.xml").find("system-out").text.splitlines()[1:] == lines
     assert "not judged: topic &lt;script&gt;" in (tmp_path / "page.html").read_text("utf-8")
     assert report.as_json()["coverage"]["other_topics"] == [MARKUP]

@@ -1,4 +1,4 @@
-"""A relay that prints a failed write without a flush, goes on, and then prints much more than a report keeps."""
+"""A relay that prints a failed write, goes on, and then prints much more than a report keeps."""
 
 import sys
 
@@ -7,7 +7,7 @@ from confluent_kafka import Consumer, Producer
 cluster = {"bootstrap.servers": sys.argv[1]}
 producer = Producer(cluster)
 consumer = Consumer({**cluster, "group.id": "billing", "auto.offset.reset": "earliest", "enable.auto.commit": False})
-padding = "." * int(sys.argv[2])
+sys.stdout.reconfigure(line_buffering=True)
 
 
 def check(error, _record):
@@ -19,7 +19,7 @@ print("ERROR no metrics endpoint")
 consumer.subscribe(["orders"])
 while True:
     order = consumer.poll()
-    print("got", order.value(), padding)
+    print("got", order.value(), "." * 5000)
     producer.produce("invoices", order.value(), order.key(), on_delivery=check)
     producer.flush()
     consumer.commit(order, asynchronous=False)

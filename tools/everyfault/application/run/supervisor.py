@@ -13,7 +13,6 @@ import trio
 from everyfault.application.kafka.coordinators import prepare_coordinators, remove_members
 from everyfault.application.model.attempts import Attempt, ServiceStop, StopReason
 from everyfault.application.model.fault_log import FaultLog
-from everyfault.application.model.sources import LINES
 from everyfault.application.run.application_process import ApplicationProcess
 from everyfault.application.run.dependencies.endpoints import drain_endpoints
 from everyfault.application.run.open_transactions import (
@@ -180,14 +179,7 @@ class Supervisor:
                         watch = ServiceWatch(run, process)
                         nursery.start_soon(watch.stop_when_done)
                     command = run.application.command
-                    # Unbuffered, Python's output survives a kill, so the report can quote it. But lines that are judged
-                    # must stay buffered, since the buffer may be what loses them.
-                    result = await run.workspace.run(
-                        command,
-                        process,
-                        keeps_stdout=run.outputs.is_printed,
-                        is_unbuffered=LINES not in run.outputs.sources,
-                    )
+                    result = await run.workspace.run(command, process, keeps_stdout=run.outputs.is_printed)
                 nursery.cancel_scope.cancel()
         if process.was_aborted:
             return process, result._replace(exit=None), None
