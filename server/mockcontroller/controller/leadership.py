@@ -303,7 +303,8 @@ class Leadership:
 
     def _lead_again_or_resign(self) -> None:
         if not self._state.may_lead:
-            self._state.raft.vacate()
+            # In a static quorum, another voter may have a majority by its own list.
+            self.hand_over()
         self.start_election()
 
     def _begin_epoch(self, epoch: int) -> None:

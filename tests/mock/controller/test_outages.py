@@ -68,6 +68,15 @@ async def test_write_without_a_majority_waits_until_the_leader_resigns(autojump_
         assert STALE_ID in await quorum[1].list_controller_ids()
 
 
+async def test_static_voter_with_a_majority_by_its_own_list_succeeds_a_leader_without_one(autojump_clock):
+    nodes = "1=4.4/static-voters=1+2+3+4,2=4.4,3=4.4,4=4.4"
+    async with running_quorum(nodes, quorum="static", voters="1,2,3") as quorum:
+        await quorum.kill(4)
+        await quorum.kill(2)
+        await trio.sleep(SETTLING_S)
+        assert quorum.raft.leader_id == 3
+
+
 @pytest.mark.parametrize("restarts_leader", [False, True])
 async def test_rejected_write_commits_when_a_follower_returns(autojump_clock, restarts_leader):
     async with running_voters() as quorum:
