@@ -35,9 +35,12 @@ async def inspect(cluster: SimulatedCluster) -> ClusterFacts:
 def choose_connection(cluster: SimulatedCluster) -> dict[str, Any]:
     """Return the options that reach the cluster. Every host is a bootstrap address, even one that is down."""
     running = [cluster.nodes[node_id] for node_id in cluster.processes]
-    has_broker = any(node.is_broker for node in running)
+    # A restarted broker serves no client until it has heard from a leader.
+    has_broker = any(
+        node.is_broker and cluster.processes[node.node_id].controller.state.stale_image is None for node in running
+    )
     has_controller = any(node.is_controller for node in running)
-    if has_broker and (cluster.spec.through_broker or not has_controller):
+    if (has_broker and cluster.spec.through_broker) or not has_controller:
         bootstrap = {"bootstrap_servers": cluster.list_addresses("broker")}
     else:
         bootstrap = {"bootstrap_controllers": cluster.list_addresses("controller")}
