@@ -15,8 +15,8 @@ class Checkout:
     """The project's directory."""
 
     root: Path
-    generated_pages: Sequence[str]
-    """The pages that long forms rewrite. They are no part of the code, or a run would outdate its own result."""
+    generated_files: Sequence[str]
+    """The files with the results of long forms. They are no part of the code, or a run would outdate itself."""
 
     def describe_commit(self) -> str:
         commit = self._run_git("rev-parse", "--short=8", "HEAD")
@@ -39,7 +39,7 @@ class Checkout:
 
     @property
     def _pathspecs(self) -> list[str]:
-        return ["--", ".", *(f":(exclude){page}" for page in self.generated_pages)]
+        return ["--", ".", *(f":(exclude){path}" for path in self.generated_files)]
 
     def _run_git(self, *arguments: str) -> str | None:
         # Otherwise git would describe a repository that merely contains an unpacked sdist.

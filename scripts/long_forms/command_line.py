@@ -10,7 +10,7 @@ from pathlib import Path
 
 from scripts.long_forms.checkout import Checkout
 from scripts.long_forms.errors import UsageError
-from scripts.long_forms.form import Form, list_pages
+from scripts.long_forms.form import Form, list_generated_files
 from scripts.long_forms.report import format_summary, format_table
 from scripts.long_forms.runner import Runner
 from scripts.long_forms.selection import Job, reject_selection_in_environment, select_jobs
@@ -22,7 +22,7 @@ _INTERRUPTED = 130
 
 def main(arguments: Sequence[str], table: Sequence[Form], root: Path) -> int:
     """List the table, or run what the arguments select, and return the exit code."""
-    checkout = Checkout(root, generated_pages=list_pages(table))
+    checkout = Checkout(root, generated_files=list_generated_files(table))
     state = State(root / "build/long")
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     try:

@@ -45,9 +45,15 @@ class Form:
     is_timed: bool = False
     """Whether it judges or publishes times, which other work on the machine would distort."""
     page: str | None = None
-    """The page of the docs that it rewrites."""
+    """The page of the docs that shows its results."""
+    results: str | None = None
+    """A committed file that it rewrites instead of the page. ``make generate`` writes the page from that file."""
     seed_options: tuple[str, ...] = ()
     """Options with which a user has the program choose the seed. It then gets none from the runner."""
+
+    @property
+    def rewritten_file(self) -> str | None:
+        return self.results or self.page
 
     @property
     def parameters(self) -> list[str]:
@@ -69,9 +75,9 @@ class Form:
         return Command(variables, words)
 
 
-def list_pages(table: Sequence[Form]) -> list[str]:
-    """Return the pages that these forms rewrite."""
-    return [form.page for form in table if form.page]
+def list_generated_files(table: Sequence[Form]) -> list[str]:
+    """Return the pages and the files of results of these forms."""
+    return [path for form in table for path in (form.page, form.results) if path]
 
 
 def _fill_word(word: str, values: Mapping[str, str]) -> list[str]:

@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import ParamSpec, TypedDict
 
 from scripts.long_forms.checkout import Checkout
-from scripts.long_forms.form import list_pages
+from scripts.long_forms.form import list_generated_files
 from scripts.long_forms.table import FORMS
 
 RESULTS_VARIABLE = "LONG_FORM_PARTS"
@@ -36,7 +36,7 @@ def run_part(
     path = Path(os.environ[RESULTS_VARIABLE])
     results = _read_results(path)
     # An interrupted runner cannot know whether the code was changed and restored.
-    checkout = Checkout(Path.cwd(), generated_pages=list_pages(FORMS))
+    checkout = Checkout(Path.cwd(), generated_files=list_generated_files(FORMS))
     code_hash = checkout.hash_code()
     result = results.setdefault(f"{code_hash} {name}", _Result(problems=[], is_finished=False))
     problems = result["problems"]

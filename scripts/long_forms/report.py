@@ -45,7 +45,7 @@ def _list_facts(form: Form, state: State, code_hash: str | None) -> Iterator[tup
     if form.is_timed:
         needs.append("an idle machine")
     yield "needs", ", ".join(needs)
-    yield "rewrites", form.page or ""
+    yield "rewrites", form.rewritten_file or ""
     yield "duration", form.duration
     runs = state.list_runs(form.name)
     # A short run to repeat a failure must not hide the last one at the default size.

@@ -68,7 +68,7 @@ class Runner:
         log_path = self.state.locate_log(run)
         print(f"{form.name}: running, with its output in {log_path}", flush=True)
         command = form.build_command(job.values | {SEED: seed or ""})
-        old_page = self._read_page(form)
+        old_content = self._read_rewritten_file(form)
         start_time = time.monotonic()
         exit_code = execute(
             command,
@@ -81,14 +81,15 @@ class Runner:
 
         if exit_code != 0:
             run = replace(run, result=Result.FAILED, note=f"exit code {exit_code}")
-        elif self._read_page(form) != old_page:
-            run = replace(run, note=f"review its changes to {form.page}")
+        elif self._read_rewritten_file(form) != old_content:
+            action = "run make generate, and review" if form.results else "review"
+            run = replace(run, note=f"{action} its changes to {form.page}")
         if not run.is_for_code(self.checkout.hash_code()):
             run = replace(run, code_hash=None)
         self.state.save(run)
 
-    def _read_page(self, form: Form) -> bytes | None:
-        return None if form.page is None else (self.checkout.root / form.page).read_bytes()
+    def _read_rewritten_file(self, form: Form) -> bytes | None:
+        return None if form.rewritten_file is None else (self.checkout.root / form.rewritten_file).read_bytes()
 
 
 def _choose_seed(job: Job) -> str | None:

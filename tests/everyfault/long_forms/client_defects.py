@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import time
 from collections.abc import Iterator, Mapping, Sequence
 from fnmatch import fnmatchcase
 from pathlib import Path
@@ -16,10 +15,10 @@ from typing import Any, NamedTuple
 
 from everyfault.cases.points import NO_FAULT
 from tests.everyfault.long_forms.applications import FRANZ_GO, SARAMA, Application, Library, install_applications
-from tests.everyfault.long_forms.delivery import run_every_fault
-from tests.everyfault.long_forms.delivery_page import format_case
+from tests.everyfault.long_forms.delivery import run_application
 from tests.everyfault.long_forms.risks import describe_failing_risks, list_failing_risks
-from tests.everyfault.long_forms.selection import parse_selection
+from tests.everyfault.long_forms.runs import format_case
+from tests.everyfault.long_forms.selection import add_directory_option, parse_selection
 from tests.support.clients.installation import read_pinned_version
 
 _GO_MANIFEST = "go/defects.mod"
@@ -80,8 +79,6 @@ DEFECTS = (
 
 def list_surprises(defect: Defect, application: Application, report: dict[str, Any]) -> Iterator[str]:
     """Yield a line for each way in which a JSON report differs from what the application's release should get."""
-    if report["error"] is not None:
-        yield report["error"]
     has_defect = application.client == defect.old_client
     revealing_cases = [case for case in report["cases"] if _matches(case, defect.revealing_cases)]
     if has_defect and all(case["right"] for case in revealing_cases):
@@ -119,18 +116,21 @@ def main() -> None:
         application: defect for defect in DEFECTS for application in (defect.old_application, defect.application)
     }
     parser = argparse.ArgumentParser(prog="python -m tests.everyfault.long_forms.client_defects", description=__doc__)
-    options, applications = parse_selection(parser, Path("build/client-defects"), list(defects))
+    add_directory_option(parser, Path("build/client-defects"))
+    options, applications = parse_selection(parser, list(defects))
     directory = options.directory
     install_applications(directory, applications)
 
     surprises = []
     for application in applications:
         defect = defects[application]
-        start_time = time.monotonic()
-        report = run_every_fault(application, directory, *defect.options)
-        print(_format_result(application, report, time.monotonic() - start_time), flush=True)
-        (directory / f"{application.name}.json").write_text(json.dumps(report), "utf-8")
-        surprises += [f"{application.name}: {line}" for line in list_surprises(defect, application, report)]
+        run = run_application(application, directory, *defect.options)
+        (directory / f"{application.name}.json").write_text(json.dumps(run.report), "utf-8")
+        if not run.has_verdict:
+            surprises.append(f"{application.name}: no verdict, with exit code {run.exit_code}")
+            continue
+        print(_format_result(application, run.report, run.seconds), flush=True)
+        surprises += [f"{application.name}: {line}" for line in list_surprises(defect, application, run.report)]
     if surprises:
         raise SystemExit("\n".join(surprises))
 

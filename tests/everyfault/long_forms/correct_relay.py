@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import argparse
 import os
-import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -27,9 +26,9 @@ from tests.everyfault.long_forms.relay_defects import (
     SituationDefect,
     name_case,
 )
+from tests.everyfault.long_forms.runs import BROKER_COUNT
+from tests.everyfault.long_forms.selection import parse_selection
 
-BROKER_COUNT = 2
-"""The fewest with which the default cases move leaders and coordinators."""
 BUSY_PROCESSES_PER_CORE = 2
 _BUSY_LOOP = "import os, sys\nwhile os.getppid() == int(sys.argv[1]): pass"
 """It ends by itself if its parent is killed."""
@@ -91,17 +90,8 @@ def check_run(run: Run) -> Iterator[str]:
 
 def main() -> None:
     """Carry out the selected runs, also after one has failed."""
-    names = ", ".join(run.name for run in RUNS)
     parser = argparse.ArgumentParser(prog="python -m tests.everyfault.long_forms.correct_relay", description=__doc__)
-    parser.add_argument("--only", metavar="REGEX", default="", help=f"only the runs whose names match: {names}")
-    options = parser.parse_args()
-    try:
-        runs = [run for run in RUNS if re.search(options.only, run.name)]
-    except re.error as error:
-        parser.error(f"--only {options.only}: invalid regular expression: {error}")
-    if not runs:
-        parser.error(f"--only {options.only}: matches none of {names}")
-
+    _, runs = parse_selection(parser, RUNS)
     surprises = [line for run in runs for line in run_part(run.name, check_run, run)]
     if surprises:
         raise SystemExit("\n".join(surprises))

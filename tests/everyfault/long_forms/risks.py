@@ -18,8 +18,3 @@ def list_failing_risks(report: Mapping[str, Any]) -> list[str]:
 def describe_failing_risks(codes: Sequence[str]) -> list[str]:
     """Return a line for each of these failing risks of a correct program."""
     return [f"the risk {code} fails the trial" for code in codes]
-
-
-def format_failing_risks(codes: Sequence[str]) -> str:
-    """Return these failing risks as the verdict in a table, in Markdown. The text is empty if there is none."""
-    return ", ".join(f"**risk `{code}`**" for code in codes)

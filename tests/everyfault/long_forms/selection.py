@@ -1,10 +1,10 @@
-"""The options that select the applications of a long test, and the directory for their files."""
+"""The arguments that select the entries of a long form, and the directory for their files."""
 
 from __future__ import annotations
 
 import argparse
-import re
 from collections.abc import Sequence
+from fnmatch import fnmatchcase
 from pathlib import Path
 from typing import Protocol, TypeVar
 
@@ -17,17 +17,21 @@ class _Named(Protocol):
 _NamedT = TypeVar("_NamedT", bound=_Named)
 
 
+def add_directory_option(parser: argparse.ArgumentParser, default: Path) -> None:
+    """Add ``--directory`` to a parser."""
+    parser.add_argument("--directory", type=Path, default=default, help="for programs and reports")
+
+
 def parse_selection(
-    parser: argparse.ArgumentParser, default_directory: Path, applications: Sequence[_NamedT]
+    parser: argparse.ArgumentParser, entries: Sequence[_NamedT]
 ) -> tuple[argparse.Namespace, list[_NamedT]]:
-    """Add ``--directory`` and ``--only`` to a parser, and return the parsed options and the selected applications."""
-    parser.add_argument("--directory", type=Path, default=default_directory, help="for programs and results")
-    parser.add_argument("--only", metavar="REGEX", default="", help="run only the applications whose names match")
-    options = parser.parse_args()
-    try:
-        selected = [application for application in applications if re.search(options.only, application.name)]
-    except re.error as error:
-        parser.error(f"--only: invalid regular expression: {error}")
-    if not selected:
-        parser.error(f"--only: matches none of {', '.join(application.name for application in applications)}")
-    return options, selected
+    """Add the names of entries to a parser's arguments, and return the parsed options and the selected entries."""
+    names = [entry.name for entry in entries]
+    listing = ", ".join(names)
+    parser.add_argument("patterns", nargs="*", metavar="ENTRY", help=f"a name or shell pattern; default: {listing}")
+    options = parser.parse_intermixed_args()
+    for pattern in options.patterns:
+        if not any(fnmatchcase(name, pattern) for name in names):
+            parser.error(f"{pattern} matches none of {listing}")
+    patterns = options.patterns or ["*"]
+    return options, [entry for entry in entries if any(fnmatchcase(entry.name, pattern) for pattern in patterns)]

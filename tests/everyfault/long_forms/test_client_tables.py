@@ -1,11 +1,5 @@
 """Tests the tables that ``make long NAME=clients-test`` and ``make long NAME=failure-points`` write."""
 
-import pytest
-
-from tests.everyfault.long_forms.services import page as services_page
-from tests.everyfault.long_forms.services.catalog import SERVICES
-from tests.everyfault.long_forms.services.installation import Installation
-from tests.everyfault.long_forms.services.runs import Run, store_run
 from tests.support.clients.tables import merge_releases, replace_generated_text
 
 
@@ -23,30 +17,3 @@ def test_regenerating_keeps_only_the_hand_written_text(tmp_path):
     replace_generated_text(page, "fuzz", "new\n")
 
     assert page.read_text("utf-8") == f"# Title\n{marker}\n\nnew\n"
-
-
-@pytest.mark.parametrize(
-    ("exit_code", "report", "cells"),
-    [
-        (2, {}, "no verdict |  |  | right |  |"),
-        (
-            1,
-            {"error": None, "cases": [], "risks": [{"code": "unconfirmed-loss", "fails": True}]},
-            "**risk `unconfirmed-loss`** | none of 0 | `unconfirmed-loss` | right | 0.0 min |",
-        ),
-    ],
-    ids=["no verdict", "failing risk"],
-)
-def test_run_of_one_service_replaces_only_its_own_cells(tmp_path, monkeypatch, exit_code, report, cells):
-    before = services_page.PAGE_PATH.read_text("utf-8")
-    monkeypatch.setattr(services_page, "PAGE_PATH", tmp_path / "services.md")
-    services_page.PAGE_PATH.write_text(before, "utf-8")
-    installation = Installation(SERVICES[0], tmp_path)
-    installation.directory.mkdir()
-    store_run(installation, "1", Run(exit_code, seconds=1.0, report=report))
-
-    services_page.update_page(tmp_path)
-
-    lines = services_page.PAGE_PATH.read_text("utf-8").splitlines()
-    (changed_row,) = [line for line in lines if line.startswith("|") and line not in before]
-    assert changed_row.endswith(f"| defaults | {cells}")

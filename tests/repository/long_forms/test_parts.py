@@ -2,9 +2,7 @@
 
 import pytest
 
-from scripts.long_forms.form import list_pages
 from scripts.long_forms.parts import RESULTS_VARIABLE, run_part
-from scripts.long_forms.table import FORMS
 
 PARTS = ("first", "blocking", "last")
 ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
@@ -119,13 +117,14 @@ def test_finished_form_repeats_each_part(project):
     assert count_calls(project) == [2, 2, 2]
 
 
-def test_rewritten_page_discards_no_result(project, monkeypatch):
+@pytest.mark.parametrize("name", ["docs/reference/services.md", "docs/results/services.jsonl"])
+def test_rewritten_page_or_file_of_results_discards_no_result(project, monkeypatch, name):
     monkeypatch.chdir(project.root)
     monkeypatch.setenv(RESULTS_VARIABLE, "build/parts")
     run_part("first", iter, ["a problem"])
-    page = project.root / list_pages(FORMS)[0]
-    page.parent.mkdir(parents=True)
-    page.touch()
+    path = project.root / name
+    path.parent.mkdir(parents=True)
+    path.touch()
 
     assert run_part("first", iter, []) == ["a problem"]
 

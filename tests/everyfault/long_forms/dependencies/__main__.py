@@ -1,19 +1,22 @@
 """Runs ``every-fault --service`` with services that have a database, an HTTP API or callers.
 
-This fails unless each gets the verdict that its design implies. The ports 9092, 15432 and 18080 must be free.
+The trials are stored in ``docs/results``. This fails unless each service gets the verdict that its design implies.
+The ports 9092, 15432 and 18080 must be free.
 """
 
 from __future__ import annotations
 
 import argparse
 import shlex
+from pathlib import Path
 
 from scripts.long_forms.parts import run_part
-from tests.everyfault.long_forms.dependencies.catalog import CA_FILE, DATABASE_PORT, DIRECTORY, SCENARIOS, Scenario
+from tests.everyfault.long_forms.dependencies.catalog import CA_FILE, DATABASE_PORT, SCENARIOS, Scenario
 from tests.everyfault.long_forms.dependencies.checks import DEFAULT_REPEAT_COUNT, check_scenario
-from tests.everyfault.long_forms.selection import parse_selection
+from tests.everyfault.long_forms.runs import build_command
+from tests.everyfault.long_forms.selection import add_directory_option, parse_selection
 from tests.everyfault.long_forms.services.installation import Installation
-from tests.everyfault.long_forms.services.runs import build_command
+from tests.everyfault.long_forms.services.runs import list_arguments
 
 
 def _parse_arguments() -> tuple[argparse.Namespace, list[Scenario]]:
@@ -30,7 +33,8 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Scenario]]:
         "--print", action="store_true", help=f"only print the shell commands; replace {DATABASE_PORT} and {CA_FILE}"
     )
     modes.add_argument("--install", action="store_true", help="only install the services")
-    options, scenarios = parse_selection(parser, DIRECTORY, SCENARIOS)
+    add_directory_option(parser, Path("build/dependencies"))
+    options, scenarios = parse_selection(parser, SCENARIOS)
     if options.repeats < 0:
         parser.error("--repeats: must be at least 0")
     return options, scenarios
@@ -38,8 +42,8 @@ def _parse_arguments() -> tuple[argparse.Namespace, list[Scenario]]:
 
 def _print_command(installation: Installation) -> None:
     service = installation.service
-    options = ["--faults", service.lossy_cases] if service.lossy_cases else []
-    print(f"# {service.name}\n{shlex.join(build_command(installation, *options))}")
+    command = build_command(list_arguments(installation), faults=service.lossy_cases)
+    print(f"# {service.name}\n{shlex.join(command)}")
 
 
 def main() -> None:

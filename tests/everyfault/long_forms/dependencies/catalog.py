@@ -6,7 +6,6 @@ import shlex
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager
 from functools import partial
-from pathlib import Path
 from typing import NamedTuple
 
 from tests.everyfault.long_forms.applications import CONFLUENT_KAFKA, FRANZ_GO, JAVA, Library
@@ -21,8 +20,6 @@ from tests.everyfault.long_forms.databases import (
 from tests.everyfault.long_forms.services.catalog import CONFLUENT_PACKAGE, JAVA_LOGGER, STREAMS, Program, Service
 from tests.support.clients.installation import DRIVERS_DIRECTORY
 
-DIRECTORY = Path("build/dependencies")
-"""The default directory for programs and results."""
 DATABASE_PORT = "{database_port}"
 """In a program's options, the port of the database itself."""
 CA_FILE = "{ca_file}"

@@ -8,31 +8,28 @@ from pathlib import Path
 
 from tests.everyfault.long_forms.dependencies.catalog import CA_FILE, DATABASE_PORT, Scenario
 from tests.everyfault.long_forms.dependencies.default_cases import list_case_names, run_until_first_case
+from tests.everyfault.long_forms.recording import Recorder, record_entry
 from tests.everyfault.long_forms.services.catalog import Service
 from tests.everyfault.long_forms.services.installation import Installation
-from tests.everyfault.long_forms.services.runs import Run, delete_runs, list_surprises, run_once, store_run
+from tests.everyfault.long_forms.services.runs import list_surprises, run_service
 
+FORM_NAME = "dependencies-test"
 DEFAULT_REPEAT_COUNT = 2
 """How often a correct service gets the cases at its calls again, after its full run."""
 
 
-def count_default_runs(scenario: Scenario) -> int:
-    """Return the number of runs that `check_scenario` stores by default for a correct service that passes."""
-    return 1 if scenario.only_faults else 1 + DEFAULT_REPEAT_COUNT
-
-
 def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> Iterator[str]:
-    """Print and store the result of each run, and yield what was not expected."""
+    """Store the trials of a scenario, and yield what was not expected."""
     with prepare_service(scenario) as service:
         installation = Installation(service, directory)
-        delete_runs(installation)
-        if service.lossy_cases:
-            surprises = _check_lossy_service(installation)
-        elif scenario.only_faults:
-            surprises = _check_named_faults(installation, scenario.only_faults)
-        else:
-            surprises = _check_correct_service(installation, scenario.call_faults, repeat_count)
-        yield from (f"{service.name}: {line}" for line in surprises)
+        with record_entry(FORM_NAME, service.name, service.program.framework, installation.directory) as recorder:
+            if service.lossy_cases:
+                yield from _check_lossy_service(installation, recorder)
+            elif scenario.only_faults:
+                trial = recorder.add("selected", run_service(installation, faults=scenario.only_faults))
+                yield from list_surprises(service, trial)
+            else:
+                yield from _check_correct_service(installation, recorder, scenario.call_faults, repeat_count)
 
 
 @contextmanager
@@ -48,40 +45,28 @@ def prepare_service(scenario: Scenario) -> Iterator[Service]:
         yield scenario.service._replace(program=program._replace(options=options, arguments=arguments))
 
 
-def _check_lossy_service(installation: Installation) -> Iterator[str]:
-    case_name = installation.service.lossy_cases
-    run = run_once(installation, "--faults", case_name)
-    _record_run(installation, "case", run, run.summarize())
-    yield from list_surprises(installation.service, run)
-    if not run.has_verdict:
+def _check_lossy_service(installation: Installation, recorder: Recorder) -> Iterator[str]:
+    service = installation.service
+    trial = recorder.add("selected", run_service(installation, faults=service.lossy_cases))
+    yield from list_surprises(service, trial)
+    if not trial.has_verdict:
         return
 
-    selection = run_until_first_case(installation)
-    default_names = list_case_names(selection)
-    _record_run(installation, "selection", selection, f"{len(default_names)} cases, in {selection.seconds:.0f} s")
-    if case_name not in default_names:
-        yield f"{case_name} is not among the default cases: {', '.join(default_names) or 'none'}"
+    default_names = list_case_names(run_until_first_case(installation))
+    if service.lossy_cases not in default_names:
+        listing = ", ".join(default_names) or "none"
+        yield f"{service.name}: {service.lossy_cases} is not among the default cases: {listing}"
 
 
-def _check_named_faults(installation: Installation, faults: str) -> Iterator[str]:
-    run = run_once(installation, "--faults", faults)
-    _record_run(installation, "named", run, run.summarize())
-    yield from list_surprises(installation.service, run)
-
-
-def _check_correct_service(installation: Installation, faults: Sequence[str], repeat_count: int) -> Iterator[str]:
-    repeats = {f"calls-{number}": ["--faults", ",".join(faults)] for number in range(1, repeat_count + 1)}
-    for name, options in {"full": [], **repeats}.items():
-        run = run_once(installation, *options)
-        _record_run(installation, name, run, run.summarize())
-        yield from (f"{name}: {line}" for line in list_surprises(installation.service, run))
-        if not run.has_verdict:
+def _check_correct_service(
+    installation: Installation, recorder: Recorder, call_faults: Sequence[str], repeat_count: int
+) -> Iterator[str]:
+    repeats = {f"calls-{number}": ",".join(call_faults) for number in range(1, repeat_count + 1)}
+    for label, faults in {"full": "", **repeats}.items():
+        run = run_service(installation, faults=faults)
+        trial = recorder.add(label, run)
+        yield from list_surprises(installation.service, trial)
+        if not trial.has_verdict:
             return
-        # Parameters may follow the name of a fault.
-        counted_faults = {case["fault"].split()[0] for case in run.cases if case["outcome"] != "not-met"}
-        yield from (f"{name}: no case of {fault} has triggered" for fault in faults if fault not in counted_faults)
-
-
-def _record_run(installation: Installation, name: str, run: Run, summary: str) -> None:
-    store_run(installation, name, run)
-    print(f"{installation.service.name}: {name}: {summary}", flush=True)
+        for fault in run.list_unmet_faults(call_faults):
+            yield f"{trial.entry}: {label}: no case of {fault} has triggered"

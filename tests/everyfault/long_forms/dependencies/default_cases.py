@@ -10,16 +10,16 @@ import sys
 import tempfile
 import time
 
-from tests.everyfault.long_forms.delivery_page import format_case
+from tests.everyfault.long_forms.runs import Run, build_command, format_case
 from tests.everyfault.long_forms.services.installation import Installation
-from tests.everyfault.long_forms.services.runs import Run, build_command
+from tests.everyfault.long_forms.services.runs import list_arguments
 
 _START_OF_CASES = re.compile(r"running \d+ cases?")
 
 
 def run_until_first_case(installation: Installation) -> Run:
     """Start the default trial, and interrupt it once it has selected its cases."""
-    command = build_command(installation, "--format", "json")
+    command = build_command(list_arguments(installation, "--format", "json"))
     start_time = time.monotonic()
     # A second pipe could fill up while standard error is read.
     with tempfile.TemporaryFile() as report_file:

@@ -57,3 +57,8 @@ REVIEWS: Mapping[str, Review] = {
     "alpakka-382": Review(["group-churn@Input#*"], is_race=True, note="The loss is a rare race."),
     "sarama-3514": Review(["group-churn@Input#*"], is_race=True),
 }
+
+
+def get_review(bug_name: str) -> Review:
+    """Return the review of a bug. A bug without a review must have no wrong case."""
+    return REVIEWS.get(bug_name, Review())

@@ -1,7 +1,8 @@
-"""Runs a variant of a bug beside its dependency, with the options that all bugs share."""
+"""Runs a variant of a bug on plain Kafka, and then under ``every-fault`` with the options that all bugs share."""
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -9,20 +10,30 @@ from tests.everyfault.long_forms.databases import start_mariadb
 from tests.everyfault.long_forms.dependencies.catalog import Scenario
 from tests.everyfault.long_forms.dependencies.checks import prepare_service
 from tests.everyfault.long_forms.public_bugs.catalog import Bug
+from tests.everyfault.long_forms.public_bugs.reproductions import reproduce
+from tests.everyfault.long_forms.public_bugs.results import list_surprises
 from tests.everyfault.long_forms.public_bugs.schema_registry import serve_schema
+from tests.everyfault.long_forms.recording import record_entry
+from tests.everyfault.long_forms.runs import Run
 from tests.everyfault.long_forms.services.catalog import Service
 from tests.everyfault.long_forms.services.installation import Installation
-from tests.everyfault.long_forms.services.runs import Run, run_once, store_run
+from tests.everyfault.long_forms.services.runs import run_service
 
+FORM_NAME = "public-bugs-test"
 OPTIONS = ("--instances", "2", "--fail-fast", "--timeout", "30")
 
 
-def run_trial(bug: Bug, service: Service, directory: Path) -> Run:
-    """Judge an installed service of a bug, and store the run."""
+def check_variant(bug: Bug, service: Service, directory: Path) -> Iterator[str]:
+    """Store the row of an installed variant, and yield what was not expected."""
+    installation = Installation(service, directory)
+    with record_entry(FORM_NAME, service.name, service.program.framework, installation.directory) as recorder:
+        delivery = reproduce(bug, installation)
+        trial = recorder.add("full", _run_beside_dependency(bug, service, directory), plain_kafka=delivery)
+        yield from list_surprises(bug, service, trial)
+
+
+def _run_beside_dependency(bug: Bug, service: Service, directory: Path) -> Run:
     scenario = Scenario(service, start_mariadb if bug.dependency == "database" else None)
     registry = serve_schema() if bug.dependency == "schema-registry" else nullcontext()
     with registry, prepare_service(scenario) as prepared_service:
-        installation = Installation(prepared_service, directory)
-        run = run_once(installation, *OPTIONS)
-    store_run(installation, "1", run)
-    return run
+        return run_service(Installation(prepared_service, directory), *OPTIONS)

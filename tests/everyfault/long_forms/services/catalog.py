@@ -6,7 +6,6 @@ Each reads ``orders`` at ``localhost:9092`` until it is stopped. Its address, to
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
-from pathlib import Path
 from types import MappingProxyType
 from typing import NamedTuple
 
@@ -15,8 +14,6 @@ from tests.everyfault.long_forms.applications import CONFLUENT_KAFKA, FRANZ_GO, 
 from tests.support.clients.installation import read_pinned_version
 from tests.support.releases import NEWEST
 
-DIRECTORY = Path("build/services")
-"""The default directory for programs and results."""
 INSTALL_DIR = "{install_dir}"
 """In a program's arguments, the directory that has its files."""
 
@@ -57,8 +54,6 @@ class Service(NamedTuple):
     wrong_outcome: str = "lost"
     safe_cases: str = ""
     """The cases that a lossy service must pass."""
-    is_slow: bool = False
-    """Whether it runs only on request."""
 
     @property
     def runs_with_two_instances(self) -> bool:
@@ -156,7 +151,7 @@ _SQLITE = Program(
 )  # fmt: skip
 
 SERVICES: Sequence[Service] = (
-    Service("streams-defaults", STREAMS, "defaults", is_slow=True),
+    Service("streams-defaults", STREAMS, "defaults"),
     Service("streams-at-least-once", STREAMS, f"`{_COMMIT_INTERVAL}`", [_COMMIT_INTERVAL]),
     Service("streams-exactly-once", STREAMS, "`exactly_once_v2`", ["processing.guarantee=exactly_once_v2"],
             exactly_once=True),

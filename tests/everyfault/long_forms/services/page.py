@@ -1,94 +1,62 @@
-"""Writes the table of ``docs/reference/services.md`` from the stored runs."""
+"""Generates the table of ``docs/reference/services.md`` from the stored trials."""
 
 from __future__ import annotations
 
-import os
 from collections.abc import Sequence
 from fnmatch import fnmatchcase
-from pathlib import Path
-from typing import Any
 
 from scripts.pages import render_table
-from tests.everyfault.long_forms.delivery import BROKER_COUNT
-from tests.everyfault.long_forms.delivery_page import format_case
-from tests.everyfault.long_forms.risks import format_failing_risks
+from tests.everyfault.long_forms.page_text import NO_VERDICT, NOT_RUN, describe_source, format_failure, format_names
+from tests.everyfault.long_forms.results import Trial, load_results
+from tests.everyfault.long_forms.runs import BROKER_COUNT
 from tests.everyfault.long_forms.services.catalog import SERVICES, Service
-from tests.everyfault.long_forms.services.installation import Installation
-from tests.everyfault.long_forms.services.instances import list_unmet_faults, load_instance_run
-from tests.everyfault.long_forms.services.runs import Run, load_runs
-from tests.support.clients.tables import replace_generated_text
-from tests.support.paths import ROOT
-
-PAGE_PATH = ROOT / "docs/reference/services.md"
+from tests.everyfault.long_forms.services.checks import FORM_NAME, INSTANCES_LABEL
 
 _METHOD = f"""\
 `make long NAME=services-test` runs the default cases on the services of \
 `tests/everyfault/long_forms/services/catalog.py`,
 with {BROKER_COUNT} brokers.
 "Two instances" is a separate trial of `handover` and `takeover`, for each correct service that shares its partitions.
-"In full" is the time of the whole trial on {os.cpu_count()} cores. A service that loses records takes longer, since
+"In full" is the time of the whole trial. A service that loses records takes longer, since
 each wrong case runs three times.
 """
 _TITLES = ("Framework", "Settings", "Verdict", "Wrong cases", "Risks", "Two instances", "In full")
 _MAX_LISTED_CASES = 3
-_NOT_RUN = "not run"
 
 
-def update_page(directory: Path) -> None:
-    """Put the runs of a directory into the page's table. Other cells stay, since all services together take hours."""
-    earlier_rows = _read_rows()
-    rows = []
-    for service in SERVICES:
-        framework = service.program.framework
-        name = (f"{framework.name} {framework.version}", service.settings_text)
-        cells = earlier_rows.get(name) or {"Verdict": _NOT_RUN}
-        installation = Installation(service, directory)
-        if runs := load_runs(installation):
-            cells |= _format_runs(service, runs)
-        if instance_run := load_instance_run(installation):
-            cells["Two instances"] = _format_instance_run(instance_run)
-        elif service.runs_with_two_instances:
-            cells.setdefault("Two instances", _NOT_RUN)
-        rows.append([*name, *(cells.get(title, "") for title in _TITLES[len(name) :])])
-    replace_generated_text(PAGE_PATH, "services-test", f"{_METHOD}\n{render_table(_TITLES, rows)}")
+def render_results() -> str:
+    """Return the generated part of the page."""
+    results = load_results(FORM_NAME)
+    rows = [_format_row(service, results.get(service.name, ())) for service in SERVICES]
+    return f"{_METHOD}{describe_source(FORM_NAME, results)}\n\n{render_table(_TITLES, rows)}"
 
 
-def _read_rows() -> dict[tuple[str, str], dict[str, str]]:
-    """Return the page's rows by their framework and settings, or none if its table has other columns."""
-    _, _, table = PAGE_PATH.read_text("utf-8").partition(render_table(_TITLES, []))
-    rows = [line.removeprefix("| ").removesuffix(" |").split(" | ") for line in table.splitlines()]
-    return {(row[0], row[1]): dict(zip(_TITLES, row, strict=True)) for row in rows}
+def _format_row(service: Service, trials: Sequence[Trial]) -> Sequence[str]:
+    cells = {"Framework": service.program.framework.name, "Settings": service.settings_text, "Verdict": NOT_RUN}
+    if trials:
+        cells["Framework"] = trials[0].library
+        cells["Risks"] = format_names(sorted({code for trial in trials for code in trial.risks}))
+        cells |= _format_full_trials(service, [trial for trial in trials if trial.label != INSTANCES_LABEL])
+    for trial in trials:
+        if trial.label == INSTANCES_LABEL:
+            cells["Two instances"] = format_failure([trial]) or ", ".join(trial.remarks) or "right"
+    return [cells.get(title, "") for title in _TITLES]
 
 
-def _format_runs(service: Service, runs: Sequence[Run]) -> dict[str, str]:
-    if not all(run.has_verdict for run in runs):
-        return {"Verdict": "no verdict", "Wrong cases": "", "Risks": "", "In full": ""}
-    wrong_cases = [case for run in runs for case in run.wrong_cases]
-    risk_codes = sorted({f"`{code}`" for run in runs for code in run.risk_codes})
-    guarantee = "exactly once" if service.exactly_once else "at least once"
+def _format_full_trials(service: Service, trials: Sequence[Trial]) -> dict[str, str]:
+    if not all(trial.has_verdict for trial in trials):
+        return {"Verdict": NO_VERDICT}
+    wrong_names = {name for trial in trials for name, _ in trial.wrong_cases}
     return {
-        "Verdict": _format_failure(runs) or guarantee,
-        "Wrong cases": _format_case_names(service, wrong_cases) or f"none of {len(runs[0].cases)}",
-        "Risks": ", ".join(risk_codes),
-        "In full": "" if wrong_cases else f"{min(run.seconds for run in runs) / 60:.1f} min",
+        "Verdict": format_failure(trials) or ("exactly once" if service.exactly_once else "at least once"),
+        "Wrong cases": _format_case_names(service, wrong_names) or f"none of {trials[0].case_count}",
+        "In full": "" if wrong_names else f"{min(trial.seconds for trial in trials) / 60:.1f} min",
     }
 
 
-def _format_failure(runs: Sequence[Run]) -> str:
-    """Name the outcomes of the wrong cases, or else the failing risks. The text is empty if all runs pass."""
-    outcomes = sorted({f"**{case['outcome']}**" for run in runs for case in run.wrong_cases})
-    return ", ".join(outcomes) or format_failing_risks(sorted({code for run in runs for code in run.failing_risks}))
-
-
-def _format_case_names(service: Service, cases: Sequence[dict[str, Any]]) -> str:
+def _format_case_names(service: Service, names: set[str]) -> str:
     """List a few cases. Those that the catalog expects come first, since they show the cause."""
-    names = sorted(set(map(format_case, cases)), key=lambda name: (not fnmatchcase(name, service.lossy_cases), name))
-    text = ", ".join(f"`{name}`" for name in names[:_MAX_LISTED_CASES])
+    sorted_names = sorted(names, key=lambda name: (not fnmatchcase(name, service.lossy_cases), name))
+    text = format_names(sorted_names[:_MAX_LISTED_CASES])
     omitted_count = len(names) - _MAX_LISTED_CASES
     return f"{text} and {omitted_count} more" if omitted_count > 0 else text
-
-
-def _format_instance_run(run: Run) -> str:
-    if not run.has_verdict:
-        return "no verdict"
-    return _format_failure([run]) or ("not met" if list_unmet_faults(run) else "right")
