@@ -16,6 +16,8 @@ DOCUMENTED_RELEASE = "4.4.0"
 PROPERTIES = {**OF_ONE_BROKER, "max.incremental.fetch.session.cache.slots": "0"}
 # Faust cannot import aiokafka 0.15, and with 0.12 it sends a version of CreateTopics that Kafka 4 lacks.
 FAUST_PACKAGES = ["faust-streaming==0.15.3", "aiokafka==0.13.0"]
+TELEGRAF_PACKAGE = "github.com/influxdata/telegraf/cmd/telegraf@v1.37.2"
+TELEGRAF_TAGS = "custom,inputs.kafka_consumer,outputs.http,parsers.influx,serializers.influx"
 
 
 @pytest.fixture(scope="module")
@@ -79,6 +81,21 @@ def test_faust_commits_past_unacknowledged_first_records_and_a_single_later_one(
         "not acknowledged: [0, 1], committed offset: 4",
         "not acknowledged: [1], committed offset: 4",
         "not acknowledged: [1, 2], committed offset: 1",
+    ]
+
+
+@pytest.mark.timeout(1800)
+def test_telegraf_loses_the_waiting_records_before_a_bad_one(node, tmp_path):
+    require_program("go")
+    environment = {**os.environ, "GOBIN": str(tmp_path)}
+    run_program("go", "install", "-tags", TELEGRAF_TAGS, TELEGRAF_PACKAGE, environment=environment)
+
+    program = "telegraf_bad_record.py"
+    lines = run_program(sys.executable, program, "--bootstrap-server", node.bootstrap_server, tmp_path / "telegraf")
+
+    assert lines == [
+        "bad record: committed offset during the outage: 11, delivered: [99]",
+        f"control: committed offset during the outage: None, delivered: {[*range(10), 99]}",
     ]
 
 
