@@ -19,11 +19,14 @@ class Checkout:
     """The files with the results of long forms. They are no part of the code, or a run would outdate itself."""
 
     def describe_commit(self) -> str:
-        commit = self._run_git("rev-parse", "--short=8", "HEAD")
+        commit = self._find_head()
         if commit is None:
             return "an unknown commit"
-        has_changes = self._run_git("status", "--porcelain", "--untracked-files=all", *self._pathspecs)
-        return commit.strip() + (" with changes" if has_changes else "")
+        return commit + (" with changes" if self._has_changes() else "")
+
+    def find_exact_commit(self) -> str | None:
+        """Return the commit that has exactly this code, or None."""
+        return None if self._has_changes() else self._find_head()
 
     def hash_code(self) -> str | None:
         """Return a hash of all files that git does not ignore, or None if git cannot list them."""
@@ -36,6 +39,13 @@ class Checkout:
             if path.is_file():
                 digest.update(os.fsencode(name) + b"\0" + hashlib.sha256(path.read_bytes()).digest())
         return digest.hexdigest()
+
+    def _find_head(self) -> str | None:
+        output = self._run_git("rev-parse", "--short=8", "HEAD")
+        return output and output.strip()
+
+    def _has_changes(self) -> bool:
+        return bool(self._run_git("status", "--porcelain", "--untracked-files=all", *self._pathspecs))
 
     @property
     def _pathspecs(self) -> list[str]:

@@ -6,7 +6,7 @@ import json
 import os
 from collections.abc import Callable, Iterable
 from pathlib import Path
-from typing import ParamSpec, TypedDict
+from typing import Any, ParamSpec, TypedDict
 
 from scripts.long_forms.checkout import Checkout
 from scripts.long_forms.form import list_generated_files
@@ -23,6 +23,38 @@ class _Result(TypedDict):
     is_finished: bool
 
 
+class _Slot:
+    """The place of one result in the runner's file, for the present code."""
+
+    def __init__(self, name: str) -> None:
+        self._path = Path(os.environ[RESULTS_VARIABLE])
+        self._checkout = Checkout(Path.cwd(), generated_files=list_generated_files(FORMS))
+        self._code_hash = self._checkout.hash_code()
+        self._key = f"{self._code_hash} {name}"
+
+    def load(self) -> Any:
+        """Return the stored result, or None."""
+        return self._read_results().get(self._key)
+
+    def store(self, result: object) -> None:
+        # An interrupted runner cannot know whether the code was changed and restored.
+        if self._checkout.hash_code() == self._code_hash:
+            draft = self._path.with_suffix(".new")
+            draft.write_text(json.dumps({**self._read_results(), self._key: result}), "utf-8")
+            draft.replace(self._path)
+
+    def _read_results(self) -> dict[str, Any]:
+        try:
+            results: dict[str, Any] = json.loads(self._path.read_bytes())
+        except FileNotFoundError:
+            return {}
+        except ValueError as error:
+            # Starting over unasked would forget a failure.
+            message = f"{self._path}: expected the results of a form's parts ({error}); delete the file"
+            raise SystemExit(message) from error
+        return results
+
+
 def run_part(
     name: str, check: Callable[_Parameters, Iterable[str]], *args: _Parameters.args, **kwargs: _Parameters.kwargs
 ) -> list[str]:
@@ -33,38 +65,32 @@ def run_part(
     """
     if RESULTS_VARIABLE not in os.environ:
         return list(check(*args, **kwargs))
-    path = Path(os.environ[RESULTS_VARIABLE])
-    results = _read_results(path)
-    # An interrupted runner cannot know whether the code was changed and restored.
-    checkout = Checkout(Path.cwd(), generated_files=list_generated_files(FORMS))
-    code_hash = checkout.hash_code()
-    result = results.setdefault(f"{code_hash} {name}", _Result(problems=[], is_finished=False))
+    slot = _Slot(name)
+    result: _Result = slot.load() or _Result(problems=[], is_finished=False)
     problems = result["problems"]
     if result["is_finished"]:
         print(f"{name}: {'failed' if problems else 'finished'} before the interruption", flush=True)
         return problems
 
-    def store() -> None:
-        if checkout.hash_code() == code_hash:
-            draft = path.with_suffix(".new")
-            draft.write_text(json.dumps(results), "utf-8")
-            draft.replace(path)
-
     for problem in check(*args, **kwargs):
         if problem not in problems:
             problems.append(problem)
-            store()
+            slot.store(result)
     result["is_finished"] = True
-    store()
+    slot.store(result)
     return problems
 
 
-def _read_results(path: Path) -> dict[str, _Result]:
-    try:
-        results: dict[str, _Result] = json.loads(path.read_bytes())
-    except FileNotFoundError:
-        return {}
-    except ValueError as error:
-        # Starting over unasked would forget a failure.
-        raise SystemExit(f"{path}: expected the results of a form's parts ({error}); delete the file") from error
-    return results
+def measure_once(name: str, measure: Callable[[], object]) -> Any:
+    """Return the JSON value that ``measure`` returns, or has returned before the interruption.
+
+    A part that publishes its measurements uses this for each, so that a second attempt cannot replace a bad one.
+    """
+    if RESULTS_VARIABLE not in os.environ:
+        return measure()
+    slot = _Slot(name)
+    value = slot.load()
+    if value is None:
+        value = measure()
+        slot.store(value)
+    return value

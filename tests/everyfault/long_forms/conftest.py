@@ -1,12 +1,22 @@
+from unittest.mock import Mock
+
 import pytest
 
+from scripts.long_forms.parts import RESULTS_VARIABLE
 from scripts.long_forms.table import FORMS
-from tests.everyfault.long_forms import results
+from tests.everyfault.long_forms import recording, results
+
+
+@pytest.fixture(autouse=True)
+def _leave_long_form(monkeypatch):
+    """Keep the tests from resuming each other when a long form, such as lowest-test, runs them."""
+    monkeypatch.delenv(RESULTS_VARIABLE, raising=False)
 
 
 @pytest.fixture
 def empty_results(tmp_path, monkeypatch):
-    """Replace the committed results by empty files."""
+    """Replace the committed results by empty files, in a checkout of the commit 0123abcd."""
+    monkeypatch.setattr(recording, "CHECKOUT", Mock(find_exact_commit=lambda: "0123abcd"))
     monkeypatch.setattr(results, "ROOT", tmp_path)
     for form in FORMS:
         if form.results:

@@ -8,9 +8,9 @@ from __future__ import annotations
 
 import argparse
 import re
-import statistics
 from collections.abc import Iterator, Mapping
 from fnmatch import fnmatchcase
+from functools import partial
 from pathlib import Path
 from typing import NamedTuple
 
@@ -74,15 +74,13 @@ def check_application(application: Application, directory: Path) -> Iterator[str
         # The table tells duplicates from a retry apart from those of a rerun.
         application = application._replace(exactly_once=True)
     with record_entry(FORM_NAME, application.name, application.client, directory) as recorder:
-        run = run_application(application, directory)
-        case_seconds = [case["delivery"]["seconds"] for case in run.cases]
-        median = round(statistics.median(case_seconds), 1) if case_seconds else None
-        trial = recorder.add("full", run, median_case_seconds=median, remarks=tuple(_list_remarks(run)))
+        judge = partial(run_application, application, directory)
+        trial = recorder.run_trial("full", judge, list_remarks=_list_remarks)
         yield from list_surprises(trial)
         if trial.has_verdict and trial.wrong:
             faults = ",".join(name for name, _ in trial.wrong_cases)
-            run = run_application(application, directory, "--repeat", str(REPEATS), faults=faults)
-            yield from list_surprises(recorder.add("repetition", run))
+            repeat = partial(judge, "--repeat", str(REPEATS), faults=faults)
+            yield from list_surprises(recorder.run_trial("repetition", repeat))
 
 
 def _list_remarks(run: Run) -> Iterator[str]:

@@ -17,7 +17,7 @@ from tests.support.paths import ROOT
 
 
 class Trial(NamedTuple):
-    """A row of a file of results. The file omits a field that has its default value."""
+    """A row of a file of results. The file omits an optional field that is empty."""
 
     entry: str
     label: str
@@ -29,19 +29,19 @@ class Trial(NamedTuple):
     """The release of the brokers."""
     cores: int
     seconds: float
+    median_case_seconds: float
     exit_code: int
+    has_verdict: bool
     right: Mapping[str, int]
     """The number of right cases with each outcome."""
     wrong: Mapping[str, Sequence[str]]
     """The names of the wrong cases with each outcome."""
-    has_verdict: bool = True
     faults: str = ""
     """The value of ``--faults``, which is empty for the default cases."""
     risks: Sequence[str] = ()
     failing_risks: Sequence[str] = ()
-    median_case_seconds: float | None = None
     remarks: Sequence[str] = ()
-    """What the page adds to the verdict, in Markdown."""
+    """What the form has noticed beside the verdict, in Markdown."""
     plain_kafka: Sequence[int] = ()
     """For a public bug, the numbers of invoices and of orders when a script triggers the bug on plain Kafka."""
 
@@ -100,6 +100,5 @@ def replace_trials(form_name: str, entry: str, trials: Sequence[Trial]) -> None:
 
 
 def _format_row(trial: Trial) -> str:
-    defaults = Trial._field_defaults
-    fields = {name: value for name, value in trial._asdict().items() if name not in defaults or value != defaults[name]}
+    fields = {name: value for name, value in trial._asdict().items() if value or name not in Trial._field_defaults}
     return json.dumps(fields) + "\n"

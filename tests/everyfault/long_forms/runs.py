@@ -36,11 +36,11 @@ class Run(NamedTuple):
         """The cases of the report."""
         return self.report.get("cases", [])
 
-    def list_unmet_faults(self, faults: Sequence[str]) -> list[str]:
-        """Return those of the faults that have no counted case."""
+    def describe_unmet_faults(self, faults: Sequence[str]) -> list[str]:
+        """Return a remark for each of these faults that has no counted case."""
         # Parameters may follow the name of a fault.
         counted_faults = {case["fault"].split()[0] for case in self.cases if case["outcome"] != "not-met"}
-        return [fault for fault in faults if fault not in counted_faults]
+        return [f"`{fault}` is not met" for fault in faults if fault not in counted_faults]
 
 
 def run_every_fault(arguments: Sequence[str], *, faults: str = "", directory: Path | None = None) -> Run:

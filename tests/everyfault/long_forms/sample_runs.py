@@ -33,7 +33,7 @@ NO_VERDICT = Run(exit_code=2, seconds=1.0, report={})
 
 def build_trial(run, entry="entry", label="full", **details):
     with tempfile.TemporaryDirectory() as directory:
-        return Recorder(entry, LIBRARY, Path(directory)).add(label, run, **details)
+        return Recorder(entry, "0123abcd", LIBRARY, Path(directory)).run_trial(label, lambda: run, **details)
 
 
 def store_runs(form_name, entry, *runs, **details):

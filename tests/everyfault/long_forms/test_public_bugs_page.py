@@ -68,7 +68,7 @@ def test_bug_without_both_trials_is_reported_as_not_run(empty_results):
     known_line = render_results().splitlines()[0]
 
     assert read_figures(known_line) == ["0 of 1"]
-    assert known_line.endswith(f"Not run: {len(KNOWN_BUGS) - 1}.")
+    assert known_line.endswith(f"lacks {len(KNOWN_BUGS) - 1} of these bugs, whose trials have not run.")
 
 
 @pytest.mark.parametrize("run", [LOSS, FAILING_RISK, NO_VERDICT], ids=["wrong case", "failing risk", "no verdict"])
@@ -81,7 +81,7 @@ def test_any_trial_can_accuse_a_correct_configuration(empty_results, run):
 
     assert read_figures(page)[2] == "1 of 2"
     assert "| `http-retry` |" in page
-    assert f"Not run: {CORRECT_COUNT - 2}." in page
+    assert f"lacks {CORRECT_COUNT - 2} of the correct configurations" in page
 
 
 def test_page_counts_the_configurations_with_a_risk_and_with_only_selected_cases(empty_results):
@@ -93,7 +93,7 @@ def test_page_counts_the_configurations_with_a_risk_and_with_only_selected_cases
     page = render_results()
 
     assert "accused: 0 of 3.** Of the same configurations, 2 get a risk, and 1 ran only selected cases." in page
-    assert "2 with `latest`" in page
+    assert "`latest` (2)" in page
 
 
 @pytest.mark.parametrize(

@@ -1,11 +1,12 @@
 """Tests how the long forms of ``every-fault`` on applications store their trials."""
 
-import re
 import sys
+from unittest.mock import Mock
 
 import pytest
 
-from tests.everyfault.long_forms import delivery, delivery_page
+from scripts.long_forms.parts import RESULTS_VARIABLE
+from tests.everyfault.long_forms import delivery, delivery_page, recording
 from tests.everyfault.long_forms.applications import APPLICATIONS
 from tests.everyfault.long_forms.dependencies import checks as dependencies
 from tests.everyfault.long_forms.dependencies.catalog import SCENARIOS
@@ -69,12 +70,26 @@ def find_row(page, text):
 
 
 @pytest.mark.parametrize("form_name", ENTRIES)
-def test_each_committed_trial_is_of_an_entry_and_ran_on_a_commit_without_changes(form_name):
-    results = load_results(form_name)
-    commits = {trial.commit for trials in results.values() for trial in trials}
+def test_each_committed_trial_is_of_an_entry_in_the_catalog(form_name):
+    assert load_results(form_name).keys() <= {entry.name for entry in ENTRIES[form_name]}
 
-    assert results.keys() <= {entry.name for entry in ENTRIES[form_name]}
-    assert [commit for commit in commits if not re.fullmatch(r"[0-9a-f]{8,}", commit)] == []
+
+def test_defect_of_a_client_explains_each_committed_trial_of_its_program():
+    results = load_results(delivery.FORM_NAME)
+    trials = [trial for name in delivery.CLIENT_DEFECTS for trial in results.get(name, ())]
+
+    assert [line for trial in trials for line in delivery.list_surprises(trial)] == []
+
+
+def test_trial_of_uncommitted_code_replaces_no_row(run_delivery, capsys):
+    store_runs(delivery.FORM_NAME, "java-safe", LOSS)
+    earlier_results = load_results(delivery.FORM_NAME)
+    recording.CHECKOUT.find_exact_commit = lambda: None
+
+    run_delivery(PASS, "java-safe")
+
+    assert load_results(delivery.FORM_NAME) == earlier_results
+    assert "java-safe: its trials will not be stored, since the code is not committed" in capsys.readouterr().out
 
 
 def test_run_of_named_entries_replaces_only_their_rows(run_delivery):
@@ -115,13 +130,12 @@ def test_accusation_fails_the_form_and_reaches_the_page(run_delivery, run, surpr
 
 
 def test_page_shows_the_version_and_commit_that_ran_and_what_has_not_run(empty_results):
-    store_runs(delivery.FORM_NAME, "franz-go-safe", PASS, median_case_seconds=1.0)
-    (trial,) = load_results(delivery.FORM_NAME)["franz-go-safe"]
+    store_runs(delivery.FORM_NAME, "franz-go-safe", PASS)
 
     page = delivery_page.render_results()
 
     assert find_row(page, "AllISRAcks").startswith("| client 1.0 | safe producer |")
-    assert f"at the commit {trial.commit}." in page
+    assert "at the commit 0123abcd." in page
     assert page.count("| not run |") == len(APPLICATIONS) - 1
 
 
@@ -129,7 +143,7 @@ def test_page_shows_the_version_and_commit_that_ran_and_what_has_not_run(empty_r
     ("runs", "cells", "surprise_count"),
     [
         ([PASS_WITH_RISK, TWO_INSTANCES], "at least once | none of 1 | `latest` | right | 1.5 min |", 0),
-        ([NO_VERDICT], "no verdict |  |  |  |  |", 1),
+        ([NO_VERDICT], "no verdict |  |  | not run |  |", 1),
         ([PASS, NO_VERDICT], "at least once | none of 1 |  | no verdict | 1.5 min |", 1),
         ([LOSS, TWO_INSTANCES], "**lost** | `crash=before@Produce#1` |  | right |  |", 1),
         ([PASS, PASS], "none of 1 |  | `handover` is not met, `takeover` is not met | 1.5 min |", 2),
@@ -150,6 +164,27 @@ def test_interrupted_entry_keeps_its_earlier_rows(check_first_service):
         check_first_service(PASS)
 
     assert load_results(services.FORM_NAME) == earlier_results
+
+
+def test_resumed_entry_keeps_the_accusation_of_a_trial_that_had_ended(check_first_service, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setenv(RESULTS_VARIABLE, "parts")
+    with pytest.raises(IndexError):
+        check_first_service(LOSS)
+
+    check_first_service(TWO_INSTANCES)
+
+    assert [trial.passes for trial in load_results(services.FORM_NAME)[SERVICES[0].name]] == [False, True]
+
+
+def test_failed_reproduction_is_a_surprise_that_does_not_end_the_form(empty_results, tmp_path, monkeypatch):
+    monkeypatch.setattr(public_bugs, "reproduce", Mock(side_effect=RuntimeError("no node")))
+    service = BUGS[0].services[0]
+
+    surprises = list(public_bugs.check_variant(BUGS[0], service, tmp_path))
+
+    assert surprises == [f"{service.name}: the reproduction has failed: no node"]
+    assert load_results(public_bugs.FORM_NAME) == {}
 
 
 def test_damaged_row_is_an_error_that_names_its_line_and_loses_no_row(empty_results):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from scripts.long_forms.parts import RESULTS_VARIABLE, run_part
+from scripts.long_forms.parts import RESULTS_VARIABLE, measure_once, run_part
 
 PARTS = ("first", "blocking", "last")
 ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
@@ -127,6 +127,22 @@ def test_rewritten_page_or_file_of_results_discards_no_result(project, monkeypat
     path.touch()
 
     assert run_part("first", iter, []) == ["a problem"]
+
+
+def test_interrupted_part_keeps_its_measurements_until_the_code_changes(project, monkeypatch):
+    monkeypatch.chdir(project.root)
+    monkeypatch.setenv(RESULTS_VARIABLE, "build/parts")
+
+    def check():
+        yield measure_once("trial", lambda: "a loss")
+        raise KeyboardInterrupt
+
+    with pytest.raises(KeyboardInterrupt):
+        run_part("first", check)
+
+    assert measure_once("trial", lambda: "a pass") == "a loss"
+    (project.root / "new.py").touch()
+    assert measure_once("trial", lambda: "a pass") == "a pass"
 
 
 def test_unreadable_results_are_an_error_that_names_their_file(tmp_path, monkeypatch):

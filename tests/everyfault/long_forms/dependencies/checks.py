@@ -4,11 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from pathlib import Path
 
 from tests.everyfault.long_forms.dependencies.catalog import CA_FILE, DATABASE_PORT, Scenario
 from tests.everyfault.long_forms.dependencies.default_cases import list_case_names, run_until_first_case
 from tests.everyfault.long_forms.recording import Recorder, record_entry
+from tests.everyfault.long_forms.runs import Run
 from tests.everyfault.long_forms.services.catalog import Service
 from tests.everyfault.long_forms.services.installation import Installation
 from tests.everyfault.long_forms.services.runs import list_surprises, run_service
@@ -26,8 +28,8 @@ def check_scenario(scenario: Scenario, directory: Path, repeat_count: int) -> It
             if service.lossy_cases:
                 yield from _check_lossy_service(installation, recorder)
             elif scenario.only_faults:
-                trial = recorder.add("selected", run_service(installation, faults=scenario.only_faults))
-                yield from list_surprises(service, trial)
+                judge = partial(run_service, installation, faults=scenario.only_faults)
+                yield from list_surprises(service, recorder.run_trial("selected", judge))
             else:
                 yield from _check_correct_service(installation, recorder, scenario.call_faults, repeat_count)
 
@@ -46,16 +48,16 @@ def prepare_service(scenario: Scenario) -> Iterator[Service]:
 
 
 def _check_lossy_service(installation: Installation, recorder: Recorder) -> Iterator[str]:
-    service = installation.service
-    trial = recorder.add("selected", run_service(installation, faults=service.lossy_cases))
-    yield from list_surprises(service, trial)
-    if not trial.has_verdict:
-        return
+    case_name = installation.service.lossy_cases
 
-    default_names = list_case_names(run_until_first_case(installation))
-    if service.lossy_cases not in default_names:
-        listing = ", ".join(default_names) or "none"
-        yield f"{service.name}: {service.lossy_cases} is not among the default cases: {listing}"
+    def check_default_cases(_run: Run) -> Iterator[str]:
+        default_names = list_case_names(run_until_first_case(installation))
+        if case_name not in default_names:
+            yield f"`{case_name}` is not among the default cases: {', '.join(default_names) or 'none'}"
+
+    judge = partial(run_service, installation, faults=case_name)
+    trial = recorder.run_trial("selected", judge, list_remarks=check_default_cases)
+    return list_surprises(installation.service, trial)
 
 
 def _check_correct_service(
@@ -63,10 +65,8 @@ def _check_correct_service(
 ) -> Iterator[str]:
     repeats = {f"calls-{number}": ",".join(call_faults) for number in range(1, repeat_count + 1)}
     for label, faults in {"full": "", **repeats}.items():
-        run = run_service(installation, faults=faults)
-        trial = recorder.add(label, run)
+        judge = partial(run_service, installation, faults=faults)
+        trial = recorder.run_trial(label, judge, list_remarks=lambda run: run.describe_unmet_faults(call_faults))
         yield from list_surprises(installation.service, trial)
         if not trial.has_verdict:
             return
-        for fault in run.list_unmet_faults(call_faults):
-            yield f"{trial.entry}: {label}: no case of {fault} has triggered"

@@ -14,12 +14,12 @@ from tests.everyfault.long_forms.public_bugs.accusations import Accusations
 from tests.everyfault.long_forms.results import Trial, load_results
 from tests.everyfault.long_forms.services import checks as services
 
-_TITLES = ("Configurations", "Trials", "Correct", "Accused", "With a risk", "Only selected cases")
-_DEFECT_TITLES = ("Program", "Client", "Hangs", "In its stored trial")
+_TITLES = ("Configurations", "File of results", "Correct", "Accused", "With a risk", "Only selected cases")
+_DEFECT_TITLES = ("Program", "Client", "Hangs", "In its stored trials")
 _CONFIGURATIONS = {
     delivery.FORM_NAME: "[Producers and relays](delivery.md#results-of-common-clients)",
     services.FORM_NAME: "[Services on common frameworks](services.md#results-of-common-frameworks)",
-    dependencies.FORM_NAME: "Services with a database, an API or callers",
+    dependencies.FORM_NAME: "Services with a database, an API or callers, from `make long NAME=dependencies-test`",
     public_bugs.FORM_NAME: "The repaired variants above",
 }
 
@@ -28,7 +28,8 @@ A configuration is accused if any of its trials has a wrong case, a risk that fa
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
 
 {table}
-Any other [risk](delivery.md#what-should-i-do-about-a-risk) is no accusation, but the user has to read and judge that risk. The number of configurations with each risk is: {risks}.
+A [risk](delivery.md#what-should-i-do-about-a-risk) that does not fail the trial is no accusation, but the user has to read and judge that risk.
+These are the risks, each with the number of correct configurations that get it: {risks}.
 
 A configuration with "only selected cases" ran just the cases that it was written to test, so its pass says nothing about the other default cases.
 
@@ -50,7 +51,7 @@ def format_figures(accusations: Mapping[str, Accusations]) -> str:
         f" and {sum(len(form.with_selected_cases) for form in forms)} ran only selected cases."
     )
     if missing_count := sum(len(form.not_run) for form in forms):
-        text += f" Not run: {missing_count}."
+        text += f" The figure lacks {missing_count} of the correct configurations, whose trials have not run."
     return f"{text} The figure omits [programs with a defective client](#programs-with-a-defective-client)."
 
 
@@ -61,7 +62,7 @@ def render_section(accusations: Mapping[str, Accusations]) -> str:
     defect_rows = [_format_defect_row(name, results.get(name, ())) for name in delivery.CLIENT_DEFECTS]
     return _TEXT.format(
         table=render_table(_TITLES, [_format_row(name, form) for name, form in accusations.items()]),
-        risks=", ".join(f"{count} with `{code}`" for code, count in sorted(risk_counts.items())) or "none",
+        risks=", ".join(f"`{code}` ({count})" for code, count in sorted(risk_counts.items())) or "none",
         defects=render_table(_DEFECT_TITLES, defect_rows),
     )
 
@@ -83,4 +84,4 @@ def _format_defect_row(name: str, trials: Sequence[Trial]) -> Sequence[str]:
     hangs = f"[{frequency}](../dev/upstream-defects.md#{defect.section})"
     if not trials:
         return f"`{name}`", "", hangs, NOT_RUN
-    return f"`{name}`", trials[0].library, hangs, format_failure(trials[:1]) or "passes"
+    return f"`{name}`", trials[0].library, hangs, format_failure(trials) or "passes"

@@ -97,7 +97,7 @@ def _format_caveats(bugs: Sequence[Bug], results: Results) -> str:
     if races := [bug.name for bug in _list_found_bugs(bugs, results) if get_review(bug.name).is_race]:
         text += f" The figure includes races, which another trial may miss: {', '.join(races)}."
     if missing_count := sum(_get_trials(bug, results) is None for bug in bugs):
-        text += f" Not run: {missing_count}."
+        text += f" The figure lacks {missing_count} of these bugs, whose trials have not run."
     return text
 
 

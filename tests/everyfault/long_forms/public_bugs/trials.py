@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import traceback
 from collections.abc import Iterator
 from contextlib import nullcontext
+from functools import partial
 from pathlib import Path
 
+from scripts.long_forms.parts import measure_once
 from tests.everyfault.long_forms.databases import start_mariadb
 from tests.everyfault.long_forms.dependencies.catalog import Scenario
 from tests.everyfault.long_forms.dependencies.checks import prepare_service
@@ -26,10 +29,16 @@ OPTIONS = ("--instances", "2", "--fail-fast", "--timeout", "30")
 def check_variant(bug: Bug, service: Service, directory: Path) -> Iterator[str]:
     """Store the row of an installed variant, and yield what was not expected."""
     installation = Installation(service, directory)
+    try:
+        delivery = measure_once(f"{service.name}: plain Kafka", partial(reproduce, bug, installation))
+    except Exception as error:
+        # The other variants take hours, and do not depend on this one.
+        traceback.print_exc()
+        yield f"{service.name}: the reproduction has failed: {error}"
+        return
     with record_entry(FORM_NAME, service.name, service.program.framework, installation.directory) as recorder:
-        delivery = reproduce(bug, installation)
-        trial = recorder.add("full", _run_beside_dependency(bug, service, directory), plain_kafka=delivery)
-        yield from list_surprises(bug, service, trial)
+        judge = partial(_run_beside_dependency, bug, service, directory)
+        yield from list_surprises(bug, service, recorder.run_trial("full", judge, plain_kafka=delivery))
 
 
 def _run_beside_dependency(bug: Bug, service: Service, directory: Path) -> Run:

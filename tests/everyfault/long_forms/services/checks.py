@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 
-from tests.everyfault.long_forms.recording import Recorder, record_entry
+from tests.everyfault.long_forms.recording import record_entry
 from tests.everyfault.long_forms.services.installation import Installation
 from tests.everyfault.long_forms.services.runs import list_surprises, run_service
 
@@ -18,17 +19,14 @@ def check_service(installation: Installation, run_count: int) -> Iterator[str]:
     service = installation.service
     with record_entry(FORM_NAME, service.name, service.program.framework, installation.directory) as recorder:
         for number in range(1, 1 + (1 if service.lossy_cases else run_count)):
-            trial = recorder.add(f"full-{number}", run_service(installation))
+            trial = recorder.run_trial(f"full-{number}", partial(run_service, installation))
             yield from list_surprises(service, trial)
             if not trial.has_verdict:
                 return
         if service.runs_with_two_instances:
-            yield from _check_two_instances(installation, recorder)
-
-
-def _check_two_instances(installation: Installation, recorder: Recorder) -> Iterator[str]:
-    run = run_service(installation, "--instances", "2", faults=",".join(_INSTANCE_FAULTS))
-    unmet_faults = run.list_unmet_faults(_INSTANCE_FAULTS) if run.has_verdict else []
-    trial = recorder.add(INSTANCES_LABEL, run, remarks=tuple(f"`{fault}` is not met" for fault in unmet_faults))
-    yield from list_surprises(installation.service, trial)
-    yield from (f"{trial.entry}: {trial.label}: {remark}" for remark in trial.remarks)
+            trial = recorder.run_trial(
+                INSTANCES_LABEL,
+                partial(run_service, installation, "--instances", "2", faults=",".join(_INSTANCE_FAULTS)),
+                list_remarks=lambda run: run.describe_unmet_faults(_INSTANCE_FAULTS),
+            )
+            yield from list_surprises(service, trial)

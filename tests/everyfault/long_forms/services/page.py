@@ -17,8 +17,8 @@ _METHOD = f"""\
 `tests/everyfault/long_forms/services/catalog.py`,
 with {BROKER_COUNT} brokers.
 "Two instances" is a separate trial of `handover` and `takeover`, for each correct service that shares its partitions.
-"In full" is the time of the whole trial. A service that loses records takes longer, since
-each wrong case runs three times.
+"In full" is the time of the whole trial. The table omits that time for a service with wrong cases,
+since each of those cases runs three times.
 """
 _TITLES = ("Framework", "Settings", "Verdict", "Wrong cases", "Risks", "Two instances", "In full")
 _MAX_LISTED_CASES = 3
@@ -33,6 +33,8 @@ def render_results() -> str:
 
 def _format_row(service: Service, trials: Sequence[Trial]) -> Sequence[str]:
     cells = {"Framework": service.program.framework.name, "Settings": service.settings_text, "Verdict": NOT_RUN}
+    if service.runs_with_two_instances:
+        cells["Two instances"] = NOT_RUN
     if trials:
         cells["Framework"] = trials[0].library
         cells["Risks"] = format_names(sorted({code for trial in trials for code in trial.risks}))

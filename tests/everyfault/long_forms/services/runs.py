@@ -41,6 +41,7 @@ def _list_differences(service: Service, trial: Trial) -> Iterator[str]:
     if not trial.has_verdict:
         yield f"no verdict, with exit code {trial.exit_code}"
         return
+    yield from trial.remarks
     if (trial.exit_code == 0) != trial.passes:
         yield f"exit code {trial.exit_code} with {trial.summarize()}"
     if not service.lossy_cases:
