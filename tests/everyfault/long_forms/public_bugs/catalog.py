@@ -111,6 +111,7 @@ _GUARDED_POOL = _define_confluent("guarded_billing.py")._replace(
     arguments=[f"http://{_API_ADDRESS}/invoices"], options=["--output-http", _API_ADDRESS]
 )
 _POLL_COMMIT = _define_python("kafka-python", "3.0.13", "poll_commit_billing.py")
+_KAFKAJS_BATCHES = _define_node("kafkajs", "2.2.4", "kafkajs_batch_billing.cjs")
 _DATABASE_SINK = Program(
     FRANZ_GO, "go/public-bugs/database-billing",
     arguments=["-dsn", f"root@tcp({DATABASE_ADDRESS})/test"],
@@ -222,4 +223,14 @@ UNSEEN_BUGS: Sequence[Bug] = (
 )  # fmt: skip
 """The bugs of a search by symptom, which came after the design of each case."""
 
-BUGS = (*KNOWN_BUGS, *UNSEEN_BUGS)
+NEW_BUGS: Sequence[Bug] = (
+    Bug("kafkajs-1303", "https://github.com/tulios/kafkajs/issues/1303", "package",
+        trigger="One `send` goes to two brokers, and the partition of one broker moves to the other",
+        cause="The retry leaves out each broker that has already answered, and `send` reports success",
+        faulty=Variant(_KAFKAJS_BATCHES),
+        repaired=Variant(_KAFKAJS_BATCHES, ["--no-producer-retries"]),
+        repair="`retry: { retries: 0 }` for the producer", reproduce=triggers.freeze_one_invoice_leader),
+)  # fmt: skip
+"""The bugs of a second search by symptom."""
+
+BUGS = (*KNOWN_BUGS, *UNSEEN_BUGS, *NEW_BUGS)

@@ -68,6 +68,11 @@ class Cluster:
         topic = NewTopic(name, partition_count, replica_assignment=assignment, config=dict(configs or {}))
         self._admin.create_topics([topic])[name].result()
 
+    def create_spread_topic(self, name: str, node_ids: Sequence[int]) -> None:
+        """Create a topic with one partition for each node to lead. Each partition has a replica on each node."""
+        assignment = [[*node_ids[index:], *node_ids[:index]] for index in range(len(node_ids))]
+        self._admin.create_topics([NewTopic(name, len(assignment), replica_assignment=assignment)])[name].result()
+
     def set_topic_config(self, topic: str, name: str, value: object) -> None:
         """Change a config of a topic."""
         entry = ConfigEntry(name, str(value), incremental_operation=AlterConfigOpType.SET)

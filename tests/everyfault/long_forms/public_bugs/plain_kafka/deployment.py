@@ -127,7 +127,8 @@ class Deployment:
 
     def _read_invoice_topic(self) -> str:
         if not self._reader.assignment():
-            self._reader.assign([TopicPartition("invoices", 0, 0)])
+            partitions = self._reader.list_topics("invoices").topics["invoices"].partitions
+            self._reader.assign([TopicPartition("invoices", partition, 0) for partition in partitions])
         invoices = self._reader.consume(100_000, timeout=0.1)
         return " ".join(invoice.value().decode() for invoice in invoices if not invoice.error())
 

@@ -214,3 +214,21 @@ def restart_node(deployment: Deployment) -> None:
     deployment.cluster.restart_first_node()
     for partition in range(partition_count):
         deployment.write_orders(5, partition=partition)
+
+
+def freeze_one_invoice_leader(deployment: Deployment) -> None:
+    """Freeze one of the two brokers that lead the invoices, until the other broker has taken over."""
+    cluster = deployment.cluster
+    broker = cluster.add_broker()
+    cluster.create_topic("orders")
+    cluster.create_spread_topic("invoices", [broker.node_id, FIRST_NODE_ID])
+    cluster.wait_for_leader("invoices", broker.node_id)
+    _start_working_service(deployment)
+    # The producer connects to both brokers while it handles these orders.
+    deployment.write_orders(19, keys=map(str, range(19)))
+    deployment.require_invoices()
+    with freeze(broker):
+        deployment.write_orders(20, keys=map(str, range(20)))
+        deployment.wait(_SETTLING_SECONDS)
+    deployment.wait(_SETTLING_SECONDS)
+    deployment.write_orders(20, keys=map(str, range(20)))
