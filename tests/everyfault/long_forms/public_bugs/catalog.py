@@ -230,6 +230,12 @@ NEW_BUGS: Sequence[Bug] = (
         faulty=Variant(_KAFKAJS_BATCHES),
         repaired=Variant(_KAFKAJS_BATCHES, ["--no-producer-retries"]),
         repair="`retry: { retries: 0 }` for the producer", reproduce=triggers.freeze_one_invoice_leader),
+    Bug("sarama-2053", "https://github.com/IBM/sarama/issues/2053", "package",
+        trigger="Compaction leaves an empty batch at the end of a segment",
+        cause="The consumer advances only to the second offset of that batch, and fetches the batch forever",
+        faulty=Variant(_define_sarama("1.45.2")),
+        repaired=Variant(_define_sarama("1.46.0")),
+        repair="1.46.0", reproduce=triggers.compact_whole_batch),
 )  # fmt: skip
 """The bugs of a second search by symptom."""
 

@@ -19,6 +19,7 @@ from tests.everyfault.long_forms.public_bugs.plain_kafka.orders import encode_js
 
 STALL_SECONDS = 75
 """A service counts as stalled after this long without a new invoice. The session of a killed member lasts 45 s."""
+_PRODUCER_CONFIG = {**CLIENT_CONFIG, "linger.ms": 100, "enable.idempotence": True}
 _ORDER_ID = re.compile(r"A\d{6}")
 
 
@@ -53,7 +54,7 @@ class Deployment:
         self._order_count = 0
         self._work_directory = Path(resources.enter_context(tempfile.TemporaryDirectory()))
         self._instances: list[subprocess.Popen[bytes]] = []
-        self._producer = Producer({**CLIENT_CONFIG, "linger.ms": 100, "enable.idempotence": True})
+        self._producer = Producer(_PRODUCER_CONFIG)
         self._reader = Consumer({**CLIENT_CONFIG, "group.id": "reader", "enable.auto.commit": False})
         resources.callback(self._reader.close)
 
@@ -70,6 +71,10 @@ class Deployment:
         self._producer.flush()
         self.expected_ids.update(order_ids)
         return order_ids
+
+    def restart_producer(self) -> None:
+        """Let a producer with a new producer id write the following orders."""
+        self._producer = Producer(_PRODUCER_CONFIG)
 
     def start_instance(self) -> None:
         """Start one more instance of the service. Each wait restarts an instance that has exited."""

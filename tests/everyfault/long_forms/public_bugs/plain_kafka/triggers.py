@@ -232,3 +232,19 @@ def freeze_one_invoice_leader(deployment: Deployment) -> None:
         deployment.wait(_SETTLING_SECONDS)
     deployment.wait(_SETTLING_SECONDS)
     deployment.write_orders(20, keys=map(str, range(20)))
+
+
+def compact_whole_batch(deployment: Deployment) -> None:
+    """Start the service after compaction has removed each record of the last batch of a segment."""
+    configs = {"cleanup.policy": "compact", "segment.bytes": str(2**20), "min.cleanable.dirty.ratio": "0"}
+    deployment.cluster.create_topic("orders", configs=configs)
+    deployment.cluster.create_topic("invoices")
+    deployment.write_orders(1, keys="a")
+    deployment.expected_ids.difference_update(deployment.write_orders(3, padding=200_000, keys="bcd"))
+    # The cleaner keeps the header of a producer's last batch, even if no record of that batch remains.
+    deployment.restart_producer()
+    # No two of the large batches fit into one segment.
+    deployment.write_orders(3, padding=200_000, keys="bcd")
+    deployment.write_orders(1, padding=600_000, keys="e")
+    deployment.wait(_SETTLING_SECONDS)
+    deployment.start_instance()
