@@ -84,6 +84,12 @@ def _define_confluent_node(version: str) -> Program:
     return program._replace(install_environment={"CKJS_LINKING": "dynamic"})
 
 
+def _define_nest(version: str) -> Program:
+    framework = [f"@nestjs/common@{version}", f"@nestjs/core@{version}"]
+    peers = ["kafkajs@2.2.4", "reflect-metadata@0.1.13", "rxjs@7.8.1"]
+    return _define_node("@nestjs/microservices", version, "nest_billing.cjs", *framework, *peers)
+
+
 def _define_alpakka(version: str) -> Program:
     packages = [f"com.typesafe.akka:akka-stream-kafka_2.12:{version}", JAVA_LOGGER]
     library = Library("Alpakka Kafka", version, "Java")
@@ -236,6 +242,12 @@ NEW_BUGS: Sequence[Bug] = (
         faulty=Variant(_define_sarama("1.45.2")),
         repaired=Variant(_define_sarama("1.46.0")),
         repair="1.46.0", reproduce=triggers.compact_whole_batch),
+    Bug("nest-10617", "https://github.com/nestjs/nest/issues/10617", "package",
+        trigger="The second of two handlers for an event fails",
+        cause="NestJS awaits only the first handler, so the offset is committed",
+        faulty=Variant(_define_nest("9.2.1")),
+        repaired=Variant(_define_nest("9.3.2")),
+        repair="9.3.2", reproduce=triggers.reject_invoices),
 )  # fmt: skip
 """The bugs of a second search by symptom."""
 
