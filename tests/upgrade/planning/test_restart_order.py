@@ -21,11 +21,13 @@ from kafkaupgrade.planning.transitions import change_log
 from tests.support.upgrade.clusters import (
     OutageSummary,
     Topic,
+    build_cluster,
     build_static_cluster,
     change_controller,
     list_outages,
     plan,
     stop,
+    summarize,
     with_topics,
 )
 from tests.upgrade.situations import build_situation, convert_to_copy
@@ -148,3 +150,14 @@ def test_voter_that_is_started_without_the_gone_ones_can_win_during_later_restar
 def test_downgrade_starts_a_voter_with_its_list_unchanged():
     facts = stop(build_static_cluster({**ALL_LIST_9, 1: {1, 2, 3}}, release="4.2"), 3)
     assert list_drops(plan(facts, version="4.1", downgrade=True, gone={9}).steps[0]) == {3: ()}
+
+
+@pytest.mark.parametrize(("restarted_ids", "second_restarts"), [((), ["restart 2"]), ((1, 3), [])])
+def test_combined_node_needs_no_second_restart_once_the_unseen_voters_are_done(restarted_ids, second_restarts):
+    facts = replace(build_cluster("4.2", level="3.8", brokers=(2,)), static_configs={})
+    for node_id in (1, 3):
+        facts = change_controller(facts, node_id, registered=Unknown("unreachable"), ranges=Unknown("unreachable"))
+
+    labels = summarize(plan(facts, "4.3", restarted=restarted_ids))
+
+    assert [label for label in labels if label.startswith("restart")] == ["restart 2, 3, 1", *second_restarts]

@@ -134,6 +134,10 @@ async def _advance(killer: Killer, rollout: Rollout, dead_ids: list[int], counts
         counts["the operator accepted a crash"] += 1
         rollout.add_acceptances(accept)
         ending = await killer.advance()
+    if ending is not None and dead_ids and _needs_second_restart(ending):
+        counts["the operator approved a second restart"] += 1
+        rollout.set_options(replan=True)
+        ending = await killer.advance()
     if ending is None or "start each node that is down" not in (ending.fields.get("goOn") or ""):
         return ending
     spec = rollout.hosts.cluster.spec
@@ -146,6 +150,14 @@ async def _advance(killer: Killer, rollout: Rollout, dead_ids: list[int], counts
         rollout.hosts.start_soon(ending.node_id)
         await rollout.hosts.wait_for_launch(ending.node_id)
     return await killer.advance()
+
+
+def _needs_second_restart(ending: Event) -> bool:
+    """Return whether a run has stopped because a combined node now restarts before a controller that may be old.
+
+    The leader restarts last, so a death that changes the leader can change the order.
+    """
+    return ending.kind is EventKind.FAILED and any("features again" in reason for reason in ending.fields["seen"])
 
 
 def _has_ended(rollout: Rollout) -> bool:

@@ -42,7 +42,7 @@ class Goal:
     restart_all: bool = False
     """Whether each node restarts even if the target does not need that, as for a patch release or a certificate."""
     restarted: AbstractSet[int] = frozenset()
-    """The nodes for which ``restart_all`` has been carried out."""
+    """The nodes that the rollout has restarted, so that ``restart_all`` no longer applies to them."""
     client_evidence: ClientEvidence | None = None
     """The clients that the target will reject, as `read_client_evidence` has found them."""
     batch_size: int = 1

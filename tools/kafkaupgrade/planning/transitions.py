@@ -115,12 +115,21 @@ def _list_endpoints(config: StaticConfig) -> tuple[Endpoint, ...]:
 def _start_broker(situation: Situation, broker: Broker, release: str | Unknown) -> Broker:
     ranges = _find_ranges(release)
     other_voters = [voter for voter in situation.voting_members if voter.node_id != broker.node_id]
-    may_have_old_leader = any(voter.predates(FULL_BROKER_REGISTRATION) for voter in other_voters)
+    may_have_old_leader = any(_may_drop_features(situation, voter) for voter in other_voters)
     is_new_broker = isinstance(release, str) and is_since(release, FULL_BROKER_REGISTRATION)
     if may_have_old_leader and is_new_broker and not isinstance(ranges, Unknown):
         # A broker that registers at an old controller omits every feature but metadata.version (KAFKA-17492).
         ranges = {METADATA_VERSION: ranges[METADATA_VERSION]}
     return replace(broker, ranges=ranges, fenced=False, running=True, last_fetch_age_ms=None)
+
+
+def _may_drop_features(situation: Situation, voter: Member) -> bool:
+    """Return whether a voter may be too old to register all features of a broker.
+
+    A voter that cannot be asked for its release counts as upgraded once the rollout has restarted that voter.
+    """
+    is_upgraded = isinstance(voter.release, Unknown) and voter.node_id in situation.goal.restarted
+    return voter.predates(FULL_BROKER_REGISTRATION) and not is_upgraded
 
 
 def catch_up(situation: Situation, started_ids: Collection[int] = ()) -> ClusterFacts:
