@@ -191,10 +191,6 @@ KNOWN_BUGS: Sequence[Bug] = (
         faulty=Variant(_GUARDED_POOL),
         repaired=Variant(_GUARDED_POOL, ["--working-guard"]),
         repair="Commit only up to a pending record", reproduce=triggers.kill_in_slow_call),
-)  # fmt: skip
-"""The bugs that were known when a case was designed."""
-
-UNSEEN_BUGS: Sequence[Bug] = (
     Bug("confluent-javascript-528", "https://github.com/confluentinc/confluent-kafka-javascript/issues/528", "package",
         trigger="One call of `eachBatch` outlasts `max.poll.interval.ms`",
         cause="The client discards its cached records without seeking back",
@@ -227,9 +223,9 @@ UNSEEN_BUGS: Sequence[Bug] = (
         repaired=Variant(_define_sarama("1.48.1")),
         repair="1.48.1", reproduce=triggers.restart_node),
 )  # fmt: skip
-"""The bugs of a search by symptom, which came after the design of each case."""
+"""The bugs that were known when a case was designed."""
 
-NEW_BUGS: Sequence[Bug] = (
+UNSEEN_BUGS: Sequence[Bug] = (
     Bug("kafkajs-1303", "https://github.com/tulios/kafkajs/issues/1303", "package",
         trigger="One `send` goes to two brokers, and the partition of one broker moves to the other",
         cause="The retry leaves out each broker that has already answered, and `send` reports success",
@@ -249,6 +245,6 @@ NEW_BUGS: Sequence[Bug] = (
         repaired=Variant(_define_nest("9.3.2")),
         repair="9.3.2", reproduce=triggers.reject_invoices),
 )  # fmt: skip
-"""The bugs of a second search by symptom."""
+"""The bugs of a search by symptom, which came after the design of each case."""
 
-BUGS = (*KNOWN_BUGS, *UNSEEN_BUGS, *NEW_BUGS)
+BUGS = (*KNOWN_BUGS, *UNSEEN_BUGS)

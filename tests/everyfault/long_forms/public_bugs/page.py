@@ -31,7 +31,8 @@ In the tables, "On plain Kafka" says how many orders the faulty variant delivers
 
 ## Unseen bugs
 
-Language models searched public issue trackers for symptoms such as "messages lost" and "consumer stuck", without knowing the cases.
+Language models searched public issue trackers for symptoms such as "messages lost" and "consumer stuck", mostly with the name of a package.
+They had read neither the cases nor this manual, but had seen the list of known bugs and the names of two faults, which reject writes.
 They kept the first bugs that they could reproduce. The list was fixed before `every-fault` ran on any of them.
 
 {unseen_bugs}

@@ -51,8 +51,7 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "librdkafka-4425": Review(
         ["leader-churn@Input#*"],
-        note="Release 2.3.0 repairs the hang, but can lose records at a leader change until 2.8.0. The search of the"
-        " issue tracker that led to this report named a suspected cause as well as the symptom.",
+        note="Release 2.3.0 repairs the hang, but can lose records at a leader change until 2.8.0.",
     ),
     "alpakka-382": Review(["group-churn@Input#*"], is_race=True, note="The loss is a rare race."),
     "sarama-3514": Review(["group-churn@Input#*"], is_race=True),
