@@ -47,6 +47,9 @@ class Recorder:
 
         def measure() -> dict[str, Any]:
             run = judge()
+            if run.was_interrupted:
+                # Its row would count as an accusation.
+                raise SystemExit(f"{self._entry}: {label}: a signal has ended every-fault, so the trial is not stored")
             self._keep_report(label, run)
             remarks = tuple(list_remarks(run)) if run.has_verdict else ()
             return self._build_trial(label, run)._replace(remarks=remarks, plain_kafka=plain_kafka)._asdict()
@@ -89,14 +92,13 @@ class Recorder:
 
 @contextmanager
 def record_entry(form_name: str, entry: str, library: Library, directory: Path) -> Iterator[Recorder]:
-    """Replace an entry's rows when the block ends, if the code is that of a commit.
+    """Replace an entry's rows when the block ends.
 
     An interruption keeps the earlier rows, since an entry must not count as passed with only some of its trials.
     """
     commit = CHECKOUT.find_exact_commit()
     if commit is None:
-        print(f"{entry}: its trials will not be stored, since the code is not committed", flush=True)
-    recorder = Recorder(entry, commit or "", library, directory)
+        raise SystemExit(f"{entry}: a row must name the commit that ran; commit the changes that git status lists")
+    recorder = Recorder(entry, commit, library, directory)
     yield recorder
-    if commit is not None:
-        replace_trials(form_name, entry, recorder.trials)
+    replace_trials(form_name, entry, recorder.trials)

@@ -14,6 +14,7 @@ EVERY_FAULT = Path(sys.executable).with_name("every-fault")
 BROKER_COUNT = 2
 """The fewest brokers with which the default cases move leaders and coordinators."""
 _VERDICT_EXIT_CODES = (0, 1)
+_SIGNAL_EXIT_CODE_BASE = 128
 
 
 class Run(NamedTuple):
@@ -30,6 +31,11 @@ class Run(NamedTuple):
     def has_verdict(self) -> bool:
         """Whether the application was judged in full."""
         return self.exit_code in _VERDICT_EXIT_CODES and bool(self.report) and self.report["error"] is None
+
+    @property
+    def was_interrupted(self) -> bool:
+        """Whether a signal has ended ``every-fault``."""
+        return not 0 <= self.exit_code <= _SIGNAL_EXIT_CODE_BASE
 
     @property
     def cases(self) -> list[dict[str, Any]]:

@@ -81,15 +81,19 @@ def test_defect_of_a_client_explains_each_committed_trial_of_its_program():
     assert [line for trial in trials for line in delivery.list_surprises(trial)] == []
 
 
-def test_trial_of_uncommitted_code_replaces_no_row(run_delivery, capsys):
-    store_runs(delivery.FORM_NAME, "java-safe", LOSS)
-    earlier_results = load_results(delivery.FORM_NAME)
+def test_uncommitted_code_is_rejected_before_a_trial(run_delivery):
     recording.CHECKOUT.find_exact_commit = lambda: None
 
-    run_delivery(PASS, "java-safe")
+    with pytest.raises(SystemExit, match="java-safe: a row must name the commit that ran"):
+        run_delivery(None, "java-safe")
 
-    assert load_results(delivery.FORM_NAME) == earlier_results
-    assert "java-safe: its trials will not be stored, since the code is not committed" in capsys.readouterr().out
+
+@pytest.mark.parametrize("exit_code", [-9, 143])
+def test_trial_that_a_signal_has_ended_is_not_stored(run_delivery, exit_code):
+    with pytest.raises(SystemExit, match="a signal has ended every-fault"):
+        run_delivery(NO_VERDICT._replace(exit_code=exit_code), "java-safe")
+
+    assert load_results(delivery.FORM_NAME) == {}
 
 
 def test_run_of_named_entries_replaces_only_their_rows(run_delivery):

@@ -7,10 +7,10 @@ from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 
+from scripts.long_forms.parts import measure_once
 from tests.everyfault.long_forms.dependencies.catalog import CA_FILE, DATABASE_PORT, Scenario
 from tests.everyfault.long_forms.dependencies.default_cases import list_case_names, run_until_first_case
 from tests.everyfault.long_forms.recording import Recorder, record_entry
-from tests.everyfault.long_forms.runs import Run
 from tests.everyfault.long_forms.services.catalog import Service
 from tests.everyfault.long_forms.services.installation import Installation
 from tests.everyfault.long_forms.services.runs import list_surprises, run_service
@@ -49,14 +49,14 @@ def prepare_service(scenario: Scenario) -> Iterator[Service]:
 
 def _check_lossy_service(installation: Installation, recorder: Recorder) -> Iterator[str]:
     case_name = installation.service.lossy_cases
-
-    def check_default_cases(_run: Run) -> Iterator[str]:
-        default_names = list_case_names(run_until_first_case(installation))
-        if case_name not in default_names:
-            yield f"`{case_name}` is not among the default cases: {', '.join(default_names) or 'none'}"
-
+    default_names = measure_once(
+        f"{installation.service.name}: default cases", lambda: list_case_names(run_until_first_case(installation))
+    )
+    remarks = []
+    if case_name not in default_names:
+        remarks.append(f"`{case_name}` is not among the default cases: {', '.join(default_names) or 'none'}")
     judge = partial(run_service, installation, faults=case_name)
-    trial = recorder.run_trial("selected", judge, list_remarks=check_default_cases)
+    trial = recorder.run_trial("selected", judge, list_remarks=lambda _run: remarks)
     return list_surprises(installation.service, trial)
 
 
