@@ -244,6 +244,12 @@ UNSEEN_BUGS: Sequence[Bug] = (
         faulty=Variant(_define_nest("9.2.1")),
         repaired=Variant(_define_nest("9.3.2")),
         repair="9.3.2", reproduce=triggers.reject_invoices),
+    Bug("kafka-python-1701", "https://github.com/dpkp/kafka-python/issues/1701", "package",
+        trigger="Compaction removes the last records of a batch",
+        cause="The consumer advances only past the last remaining record, and fetches that batch forever",
+        faulty=Variant(_define_python("kafka-python", "1.4.4", "kafka_python_billing.py")),
+        repaired=Variant(_define_python("kafka-python", "1.4.5", "kafka_python_billing.py")),
+        repair="1.4.5", reproduce=triggers.compact_end_of_batch),
 )  # fmt: skip
 """The bugs of a search by symptom, which came after the design of each case."""
 
