@@ -250,6 +250,12 @@ UNSEEN_BUGS: Sequence[Bug] = (
         faulty=Variant(_define_python("kafka-python", "1.4.4", "kafka_python_billing.py")),
         repaired=Variant(_define_python("kafka-python", "1.4.5", "kafka_python_billing.py")),
         repair="1.4.5", reproduce=triggers.compact_end_of_batch),
+    Bug("kafka-python-2575", "https://github.com/dpkp/kafka-python/issues/2575", "package",
+        trigger="The consumer refreshes its metadata between two Fetches, as when another partition has no leader",
+        cause="The fetch session records an offset that was never sent, so the broker repeats old records forever",
+        faulty=Variant(_define_python("kafka-python", "2.1.3", "kafka_python_billing.py")),
+        repaired=Variant(_define_python("kafka-python", "2.1.4", "kafka_python_billing.py")),
+        repair="2.1.4", reproduce=triggers.restart_only_replica_under_traffic),
 )  # fmt: skip
 """The bugs of a search by symptom, which came after the design of each case."""
 

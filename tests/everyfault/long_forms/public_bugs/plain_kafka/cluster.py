@@ -73,6 +73,11 @@ class Cluster:
         assignment = [[*node_ids[index:], *node_ids[:index]] for index in range(len(node_ids))]
         self._admin.create_topics([NewTopic(name, len(assignment), replica_assignment=assignment)])[name].result()
 
+    def create_unreplicated_topic(self, name: str, node_ids: Sequence[int]) -> None:
+        """Create a topic with one partition on each node. Each partition has only that replica."""
+        assignment = [[node_id] for node_id in node_ids]
+        self._admin.create_topics([NewTopic(name, len(assignment), replica_assignment=assignment)])[name].result()
+
     def set_topic_config(self, topic: str, name: str, value: object) -> None:
         """Change a config of a topic."""
         entry = ConfigEntry(name, str(value), incremental_operation=AlterConfigOpType.SET)

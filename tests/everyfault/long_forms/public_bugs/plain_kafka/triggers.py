@@ -248,3 +248,20 @@ def compact_whole_batch(deployment: Deployment) -> None:
     deployment.write_orders(1, padding=600_000, keys="e")
     deployment.wait(_SETTLING_SECONDS)
     deployment.start_instance()
+
+
+def restart_only_replica_under_traffic(deployment: Deployment) -> None:
+    """Restart the broker with the only replica of one partition, while large orders arrive at another partition."""
+    cluster = deployment.cluster
+    broker = cluster.add_broker()
+    cluster.create_unreplicated_topic("orders", [broker.node_id, FIRST_NODE_ID])
+    cluster.create_topic("invoices")
+    cluster.wait_for_leader("orders", broker.node_id)
+    deployment.write_orders(1, partition=1)
+    _start_working_service(deployment)
+    broker.stop()
+    # Each Fetch is full, as in a backlog. A response with room for a newer order would end the stall.
+    for _ in range(40):
+        deployment.write_orders(1, padding=600_000, partition=1)
+        deployment.wait(0.1)
+    broker.restart()
