@@ -55,6 +55,15 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "alpakka-382": Review(["group-churn@Input#*"], is_race=True, note="The loss is a rare race."),
     "sarama-3514": Review(["group-churn@Input#*"], is_race=True),
+    "kafkajs-1303": Review(
+        note="The defect is still in 2.2.4. The cause and the repair come from the source, and not from the report."
+    ),
+    "nest-10617": Review(note="Both variants have two handlers for an order, since the bug does not occur with one."),
+    "kafka-python-1701": Review(note="The cause is that of kafkajs-562, in another client."),
+    "kafka-python-2575": Review(
+        note="The report's program requests the metadata itself. On plain Kafka, a partition without a leader causes"
+        " those requests. The search that found this bug and kafka-python-1701 named the fetcher beside the symptom."
+    ),
 }
 
 

@@ -64,19 +64,14 @@ class Cluster:
         configs: Mapping[str, str] | None = None,
     ) -> None:
         """Create a topic whose partitions all have the same replicas."""
-        assignment = [list(replicas)] * partition_count
-        topic = NewTopic(name, partition_count, replica_assignment=assignment, config=dict(configs or {}))
+        self.create_assigned_topic(name, [list(replicas)] * partition_count, configs)
+
+    def create_assigned_topic(
+        self, name: str, assignment: list[list[int]], configs: Mapping[str, str] | None = None
+    ) -> None:
+        """Create a topic with these replicas for each partition."""
+        topic = NewTopic(name, len(assignment), replica_assignment=assignment, config=dict(configs or {}))
         self._admin.create_topics([topic])[name].result()
-
-    def create_spread_topic(self, name: str, node_ids: Sequence[int]) -> None:
-        """Create a topic with one partition for each node to lead. Each partition has a replica on each node."""
-        assignment = [[*node_ids[index:], *node_ids[:index]] for index in range(len(node_ids))]
-        self._admin.create_topics([NewTopic(name, len(assignment), replica_assignment=assignment)])[name].result()
-
-    def create_unreplicated_topic(self, name: str, node_ids: Sequence[int]) -> None:
-        """Create a topic with one partition on each node. Each partition has only that replica."""
-        assignment = [[node_id] for node_id in node_ids]
-        self._admin.create_topics([NewTopic(name, len(assignment), replica_assignment=assignment)])[name].result()
 
     def set_topic_config(self, topic: str, name: str, value: object) -> None:
         """Change a config of a topic."""

@@ -221,7 +221,7 @@ def freeze_one_invoice_leader(deployment: Deployment) -> None:
     cluster = deployment.cluster
     broker = cluster.add_broker()
     cluster.create_topic("orders")
-    cluster.create_spread_topic("invoices", [broker.node_id, FIRST_NODE_ID])
+    cluster.create_assigned_topic("invoices", [[broker.node_id, FIRST_NODE_ID], [FIRST_NODE_ID, broker.node_id]])
     cluster.wait_for_leader("invoices", broker.node_id)
     _start_working_service(deployment)
     # The producer connects to both brokers while it handles these orders.
@@ -254,7 +254,7 @@ def restart_only_replica_under_traffic(deployment: Deployment) -> None:
     """Restart the broker with the only replica of one partition, while large orders arrive at another partition."""
     cluster = deployment.cluster
     broker = cluster.add_broker()
-    cluster.create_unreplicated_topic("orders", [broker.node_id, FIRST_NODE_ID])
+    cluster.create_assigned_topic("orders", [[broker.node_id], [FIRST_NODE_ID]])
     cluster.create_topic("invoices")
     cluster.wait_for_leader("orders", broker.node_id)
     deployment.write_orders(1, partition=1)
