@@ -112,6 +112,15 @@ def test_count_in_an_envelope_may_equal_a_small_id():
     assert report_run(CASE, build_sink([pack_envelope(orders)], orders), baseline).result.shown == "ok"
 
 
+def test_count_in_an_envelope_may_include_a_repeated_item():
+    baseline = build_baseline(build_sink(map(pack_envelope, USUAL)))
+    run = build_sink(map(pack_envelope, [[*USUAL[0], USUAL[0][0]], USUAL[1]]))
+
+    result = report_run(CASE, run, baseline).result
+
+    assert (result.right, result.delivery.duplicated, result.delivery.unexpected) == (True, 1, 0)
+
+
 def test_bulk_requests_of_a_large_input_have_a_certain_link():
     orders = [{"id": f"A{number}"} for number in range(7001, 7601)]
 

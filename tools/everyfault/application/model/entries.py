@@ -32,8 +32,11 @@ class Entry(NamedTuple):
     offset: int = NO_OFFSET
     number: Decimal | None = None
     """With ``--compare last``, the compared value as a number, if that value is one."""
-    batch_ids: frozenset[str] = frozenset()
-    """For an item of an HTTP request, the ids of the inputs in that whole request, if their link is certain."""
+    batch_ids: tuple[str, ...] = ()
+    """For an item of an HTTP request, the sorted ids in that whole request, if their link is certain.
+
+    An id is repeated as often as it occurs, since a request with a repeated item is another batch.
+    """
 
     @property
     def position(self) -> Position:

@@ -190,8 +190,8 @@ class _IdComparison:
     def _list_ids(self, entry: Entry) -> tuple[str, ...]:
         return tuple(sorted(mention.id for mention in self._index.list_mentions(entry)))
 
-    def _find_batch_ids(self, entry: Entry) -> frozenset[str]:
-        return entry.batch_ids or self._index.find_ids(entry)
+    def _find_batch_ids(self, entry: Entry) -> tuple[str, ...]:
+        return entry.batch_ids or tuple(sorted(self._index.find_ids(entry)))
 
     def _list_mentions(self, entry: Entry) -> list[Mention]:
         mentions = self._index.list_mentions(entry)

@@ -48,7 +48,7 @@ class _Wording:
         self.has_batches = False
         for entry in entries:
             mentions = index.list_mentions(entry)
-            batch_ids = entry.batch_ids or index.find_ids(entry)
+            batch_ids = frozenset(entry.batch_ids) or index.find_ids(entry)
             self.has_batches |= len(batch_ids) > 1
             texts = {text for mention in mentions for text in (mention.text, mention.element)}
             if is_binary:

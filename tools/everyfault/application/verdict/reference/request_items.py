@@ -33,7 +33,7 @@ def join_items(pieces: Sequence[Entry], index: InputIndex, pattern: str | None) 
     """
     for _, group in groupby(pieces, key=lambda piece: piece.offset):
         request = [([mention.id for mention in index.list_mentions(piece)], piece) for piece in group]
-        batch_ids = frozenset(text for ids, _ in request for text in ids)
+        batch_ids = tuple(sorted(text for ids, _ in request for text in ids))
         if not batch_ids:
             yield from (piece for _, piece in request)
         for _, item, frame in frame_pieces(_join_bulk_actions(request)):
