@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import re
 from collections import Counter
 from dataclasses import replace
 from enum import StrEnum
@@ -157,7 +158,8 @@ def _needs_second_restart(ending: Event) -> bool:
 
     The leader restarts last, so a death that changes the leader can change the order.
     """
-    return ending.kind is EventKind.FAILED and any("features again" in reason for reason in ending.fields["seen"])
+    reasons = ending.fields.get("seen") if ending.kind is EventKind.FAILED else None
+    return bool(reasons) and all(re.fullmatch("Not approved: .* features again[.]", reason) for reason in reasons)
 
 
 def _has_ended(rollout: Rollout) -> bool:
