@@ -24,7 +24,6 @@ from tests.everyfault.long_forms.relay_defects import (
     TRANSACTIONAL,
     Mode,
     SituationDefect,
-    name_case,
 )
 from tests.everyfault.long_forms.runs import BROKER_COUNT
 from tests.everyfault.long_forms.selection import parse_selection
@@ -82,7 +81,8 @@ def check_run(run: Run) -> Iterator[str]:
     else:
         finding_cases.update(case for risk in report.risks if risk.code == run.defect.risk for case in risk.cases)
         print(f"{run.name}: found by {', '.join(sorted(finding_cases)) or 'no case'}", flush=True)
-        is_expected = finding_cases - set(map(name_case, run.defect.other_situations)) == {run.defect.case}
+        others = run.defect.other_situations
+        is_expected = {case for case in finding_cases if case.partition("@")[0] not in others} == {run.defect.case}
     if not is_expected:
         print(report, flush=True)
         yield f"{run.name}: the relay did not get the expected verdict"

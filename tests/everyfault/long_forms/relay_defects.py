@@ -123,8 +123,10 @@ SITUATION_DEFECTS = (
     ),
 )
 INSTANCE_DEFECTS = (
-    SituationDefect("shared-cleanup", _SERVICE.with_two_instances(), "handover"),
+    SituationDefect("shared-cleanup", _SERVICE.with_two_instances(), "handover", other_situations=["group-churn"]),
     # The rebalance after a crash can also reach the remaining instance while it has queued records.
-    SituationDefect("commit-at-revocation", _SERVICE.with_two_instances(), "handover", other_situations=["takeover"]),
+    SituationDefect(
+        "commit-at-revocation", _SERVICE.with_two_instances(), "handover", other_situations=["takeover", "group-churn"]
+    ),
     SituationDefect("permanent-claims", _SERVICE.with_two_instances(), "takeover"),
 )
