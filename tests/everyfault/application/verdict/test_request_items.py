@@ -121,6 +121,19 @@ def test_count_in_an_envelope_may_include_a_repeated_item():
     assert (result.right, result.delivery.duplicated, result.delivery.unexpected) == (True, 1, 0)
 
 
+def test_repeated_item_in_an_output_that_varies_keeps_its_usual_words():
+    def build_timed_sink(time, batches):
+        lines = [[json.dumps({**order, "time": time}) for order in batch] for batch in batches]
+        return build_sink("\n".join(["invoices:", *batch]) for batch in lines)
+
+    batches = [ORDERS[:1], ORDERS[1:]]
+    baseline = build_baseline(build_timed_sink(111, batches), build_timed_sink(222, batches))
+
+    result = report_run(CASE, build_timed_sink(333, [ORDERS[:1] * 2, ORDERS[1:]]), baseline).result
+
+    assert (result.right, result.delivery.fates) == (True, {"delivered": len(ORDERS)})
+
+
 def test_bulk_requests_of_a_large_input_have_a_certain_link():
     orders = [{"id": f"A{number}"} for number in range(7001, 7601)]
 

@@ -30,7 +30,7 @@ _PRINTABLE_RUN = re.compile(rb"[ -~]{8,}")
 _INNER_WORD = re.compile(rb'\w+(?=[ "])')
 """Matches a word that ends inside a phrase or a JSON text, and so includes no byte of the next binary field."""
 
-_Scope = frozenset[str] | None
+_Scope = tuple[str, ...] | None
 """Where the words for an id are: in the whole item of a record with exactly these ids, or else in the id's element."""
 
 
@@ -48,12 +48,13 @@ class _Wording:
         self.has_batches = False
         for entry in entries:
             mentions = index.list_mentions(entry)
-            batch_ids = frozenset(entry.batch_ids) or index.find_ids(entry)
-            self.has_batches |= len(batch_ids) > 1
+            batch_ids = entry.batch_ids or tuple(sorted(mention.id for mention in mentions))
+            batch_size = len(set(batch_ids))
+            self.has_batches |= batch_size > 1
             texts = {text for mention in mentions for text in (mention.text, mention.element)}
             if is_binary:
                 words = dict.fromkeys(texts, _collect_binary_words(entry))
-                id_counts = Counter(dict.fromkeys(texts, len(batch_ids)))
+                id_counts = Counter(dict.fromkeys(texts, batch_size))
             else:
                 words = {text: _collect_words(text) for text in texts}
                 id_counts = Counter(element for _, element in {(each.id, each.element) for each in mentions})
