@@ -123,7 +123,10 @@ async def verify_variations(name, trial):
         variations.append("regrouped")
     if not trial.application.is_called:
         enlarged = await run_trial(name, enlarges=True)
-        for each in (enlarged, await run_trial(name, enlarges=True, hits_copies=True)):
+        # Only the id of a copy is checked, so a second debit with a new event id can pass for the copy's credit.
+        hides_loss = (trial.application.kind, trial.application.defect) == ("two records", "repeats the previous write")
+        hits_copies = not (hides_loss and trial.application.has_event_ids)
+        for each in (enlarged, await run_trial(name, enlarges=True, hits_copies=hits_copies)):
             verify_losses(each)
             verify_traced_outcome(each)
         # A batch writer fills its last batch with the copies, and so has another end.
