@@ -141,15 +141,17 @@ lint: setup ## ruff, mypy, import layers, drift of generated files
 	$(BIN)/python -m kafkaproto.generate --check
 	$(BIN)/python -m scripts.generate_mock --check
 	$(BIN)/python -m scripts.generate_schemas --check
+	$(BIN)/python -m tests.everyfault.long_forms.pages --check
 
 fmt: setup ## format the code and sort its imports
 	$(BIN)/ruff check --fix --exit-zero
 	$(BIN)/ruff format
 
-generate: setup ## regenerate the message classes from schemas/, types and pages of the mock
+generate: setup ## regenerate the message classes from schemas/, types and pages of the mock, and the pages of results
 	$(BIN)/python -m kafkaproto.generate
 	$(BIN)/python -m scripts.generate_mock
 	$(BIN)/python -m scripts.generate_schemas
+	$(BIN)/python -m tests.everyfault.long_forms.pages
 
 bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --only codec, FIGURES=docs/bench.json to keep them)
 	@set -eu; [ -d $(PEERS) ] || { \
