@@ -134,6 +134,15 @@ def test_miss_of_a_found_bug_is_a_surprise_unless_the_bug_is_a_race(set_review, 
     assert any(surprises) != is_race
 
 
+@pytest.mark.parametrize("unrelated_cases", [["crash=*"], ["gaps@*"]])
+def test_wrong_case_of_a_missed_bug_is_a_surprise_unless_the_review_explains_it(set_review, unrelated_cases):
+    set_review(BUGS[0], Review(unrelated_cases=unrelated_cases))
+
+    surprises = list_surprises(BUGS[0], BUGS[0].services[0], build_trial(LOSS, plain_kafka=SOME_ORDERS))
+
+    assert any(surprises) == (unrelated_cases == ["gaps@*"])
+
+
 def test_reviews_explain_each_committed_trial():
     results = load_results(FORM_NAME)
     trials = [

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from fnmatch import fnmatchcase
 
 from tests.everyfault.long_forms.public_bugs.catalog import Bug
@@ -32,12 +32,19 @@ def _list_differences(bug: Bug, trial: Trial, *, is_faulty: bool) -> Iterator[st
             yield f"unexpected result: {trial.summarize()}"
     elif not trial.has_verdict:
         yield "no verdict"
-    elif not _is_revealed(bug, trial) and (must_be_revealed or trial.wrong):
+    elif not _is_revealed(bug, trial) and (must_be_revealed or not _has_only_unrelated_cases(bug, trial)):
         names = ", ".join(name for name, _ in trial.wrong_cases)
         yield f"expected the wrong case {' or '.join(review.revealing_cases) or 'none'}, but got {names or 'none'}"
 
 
 def _is_revealed(bug: Bug, faulty: Trial) -> bool:
     """Return whether the faulty variant has a wrong case that is known to be caused by the bug."""
-    patterns = get_review(bug.name).revealing_cases
-    return any(fnmatchcase(name, pattern) for name, _ in faulty.wrong_cases for pattern in patterns)
+    return any(_matches(name, get_review(bug.name).revealing_cases) for name, _ in faulty.wrong_cases)
+
+
+def _has_only_unrelated_cases(bug: Bug, faulty: Trial) -> bool:
+    return all(_matches(name, get_review(bug.name).unrelated_cases) for name, _ in faulty.wrong_cases)
+
+
+def _matches(name: str, patterns: Sequence[str]) -> bool:
+    return any(fnmatchcase(name, pattern) for pattern in patterns)

@@ -11,6 +11,8 @@ class Review(NamedTuple):
 
     revealing_cases: Sequence[str] = ()
     """The wrong cases of the faulty service that the bug causes."""
+    unrelated_cases: Sequence[str] = ()
+    """Its wrong cases that another defect causes, so that they do not count as finding the bug."""
     is_race: bool = False
     """Whether a trial can miss the bug by chance."""
     repair_passes: bool = True
@@ -56,13 +58,24 @@ REVIEWS: Mapping[str, Review] = {
     "alpakka-382": Review(["group-churn@Input#*"], is_race=True, note="The loss is a rare race."),
     "sarama-3514": Review(["group-churn@Input#*"], is_race=True),
     "kafkajs-1303": Review(
-        note="The defect is still in 2.2.4. The cause and the repair come from the source, and not from the report."
+        ["move@Produce#*"],
+        note="The defect is still in 2.2.4. The cause and the repair come from the source, and not from the report.",
     ),
-    "nest-10617": Review(note="Both variants have two handlers for an order, since the bug does not occur with one."),
-    "kafka-python-1701": Review(note="The cause is that of kafkajs-562, in another client."),
+    "sarama-2053": Review(note="The trigger is an empty batch that compaction has left. No case compacts the input."),
+    "nest-10617": Review(
+        ["crash=before@Produce#*"],
+        note="Both variants have two handlers for an order, since the bug does not occur with one.",
+    ),
+    "kafka-python-1701": Review(
+        unrelated_cases=["gaps@Input#*"],
+        note="The cause is that of kafkajs-562, in another client, and no case compacts the input. The wrong case is"
+        " [another defect](../dev/every-fault-tests.md#losses-in-frameworks), which returns transaction markers as"
+        " records. Release 1.4.5 repairs the stall, but has that defect too, so the repaired variant uses 2.0.6.",
+    ),
     "kafka-python-2575": Review(
-        note="The report's program requests the metadata itself. On plain Kafka, a partition without a leader causes"
-        " those requests. The search that found this bug and kafka-python-1701 named the fetcher beside the symptom."
+        note="The trigger is a refresh of the metadata at a moment when a Fetch is due, while each response is full."
+        " On plain Kafka, a partition without a leader causes such refreshes. No default case leaves a partition without"
+        " a leader. The search that found this bug and kafka-python-1701 named the fetcher beside the symptom."
     ),
 }
 
