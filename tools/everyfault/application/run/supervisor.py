@@ -213,5 +213,6 @@ def _observe(run: RunContext, context: RequestContext) -> Callable[[Reply | None
 
 
 def _is_pending(request: ReceivedRequest) -> bool:
-    assert request.completion is not None
-    return request.completion.duration is None and request.api not in _WAITING_APIS
+    # Another client may have reached --broker-listen before the trial began. Its requests have no completion.
+    completion = request.completion
+    return completion is not None and completion.duration is None and request.api not in _WAITING_APIS
