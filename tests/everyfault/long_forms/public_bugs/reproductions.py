@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 from collections.abc import Iterator
 
 from tests.everyfault.long_forms.public_bugs.catalog import Bug
@@ -15,13 +16,19 @@ MAX_ATTEMPTS = 3
 def reproduce(bug: Bug, installation: Installation) -> Delivery:
     """Apply the bug's trigger to an installed variant, and print what the variant has delivered."""
     for _ in range(MAX_ATTEMPTS if bug.affects(installation.service) else 1):
-        with deploy(installation.build_command()) as deployment:
-            bug.reproduce(deployment)
-            delivery = deployment.wait_for_invoices()
+        delivery = _apply_trigger(bug, installation)
+        # Until the deployment's clients are freed, they connect to whatever listens at its port next.
+        gc.collect()
         print(f"{installation.service.name}: delivers {delivery} on plain Kafka", flush=True)
         if not delivery.is_complete:
             break
     return delivery
+
+
+def _apply_trigger(bug: Bug, installation: Installation) -> Delivery:
+    with deploy(installation.build_command()) as deployment:
+        bug.reproduce(deployment)
+        return deployment.wait_for_invoices()
 
 
 def check_delivery(delivery: Delivery, *, is_faulty: bool) -> Iterator[str]:
