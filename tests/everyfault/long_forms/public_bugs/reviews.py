@@ -74,8 +74,8 @@ REVIEWS: Mapping[str, Review] = {
     ),
     "kafka-python-2575": Review(
         note="The trigger is a refresh of the metadata at a moment when a Fetch is due, while each response is full."
-        " On plain Kafka, a partition without a leader causes such refreshes. No default case leaves a partition without"
-        " a leader. The search that found this bug and kafka-python-1701 named the fetcher beside the symptom."
+        " On plain Kafka, a partition without a leader causes such refreshes. No default case leaves a partition"
+        " without a leader. The search that found this bug and kafka-python-1701 named the fetcher beside the symptom."
     ),
 }
 
