@@ -224,6 +224,16 @@ class TestRecordsWithoutId:
         assert any("(7 rows)" in line and "(6 rows)" in line for line in result.difference)
         assert "--compare id" in result.delivery.cause
 
+    @pytest.mark.parametrize(
+        ("lines", "usual_lines"),
+        [(["marker"], []), (["marker", "(7 rows)"], ["(6 rows)"]), ([], ["balance 300"])],
+        ids=["added", "added beside a footer", "vanished"],
+    )
+    def test_added_or_vanished_record_does_not_suggest_to_compare_only_ids(self, lines, usual_lines):
+        result = judge([*IDS, *lines], [*IDS, *usual_lines])
+
+        assert (result.shown, "--compare id" in result.delivery.cause) == ("unexpected 1/1", False)
+
     def test_loss_beside_a_footer_is_not_blamed_on_the_footer(self):
         result = judge([*IDS[1:], "(5 rows)"], [*IDS, "(6 rows)"])
 

@@ -37,6 +37,9 @@ def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_withou
     """
     if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False
+    # A record that a fault adds or removes is no varying text, and the option would hide that record.
+    if findings.difference.unexpected.total() > len(findings.changes) and not is_without_faults:
+        return False
     has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
     # If the id of an input reaches no output, a changed number, such as a customer's total, may be the only sign that
     # this input was lost.
