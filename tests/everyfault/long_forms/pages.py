@@ -11,10 +11,12 @@ from scripts.drift import write_or_check
 from scripts.pages import REFERENCE, replace_generated_part
 from tests.everyfault.long_forms import delivery_page
 from tests.everyfault.long_forms.public_bugs import page as public_bugs_page
+from tests.everyfault.long_forms.services import page as services_page
 
 _RENDERERS = {
     REFERENCE / "delivery.md": delivery_page.render_results,
     REFERENCE / "public-bugs.md": public_bugs_page.render_results,
+    REFERENCE / "services.md": services_page.render_results,
 }
 
 
