@@ -224,10 +224,19 @@ class TestRecordsWithoutId:
         assert any("(7 rows)" in line and "(6 rows)" in line for line in result.difference)
         assert "--compare id" in result.delivery.cause
 
+    def test_footer_of_each_process_suggests_to_compare_only_ids(self):
+        result = judge([*IDS[:2], "(2 rows)", *IDS[2:], "(4 rows)"], [*IDS, "(6 rows)"])
+
+        assert (result.shown, "--compare id" in result.delivery.cause) == ("unexpected 1/1", True)
+
     @pytest.mark.parametrize(
         ("lines", "usual_lines"),
-        [(["marker"], []), (["marker", "(7 rows)"], ["(6 rows)"]), ([], ["balance 300"])],
-        ids=["added", "added beside a footer", "vanished"],
+        [
+            pytest.param(["marker"], [], id="added"),
+            pytest.param(["marker", "(7 rows)"], ["(6 rows)"], id="added beside a footer"),
+            pytest.param([], ["balance 300"], id="vanished"),
+            pytest.param(["balance 250"], ["balance 200", "balance 300"], id="vanished beside a change"),
+        ],
     )
     def test_added_or_vanished_record_does_not_suggest_to_compare_only_ids(self, lines, usual_lines):
         result = judge([*IDS, *lines], [*IDS, *usual_lines])

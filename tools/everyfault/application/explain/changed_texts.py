@@ -10,7 +10,7 @@ from collections.abc import Iterator
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
-from everyfault.application.model.output import shorten
+from everyfault.application.model.output import mask_numbers, shorten
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.accounting.differences import Change
@@ -38,7 +38,7 @@ def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_withou
     if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False
     # A record that a fault adds or removes is no varying text, and the option would hide that record.
-    if findings.difference.unexpected.total() > len(findings.changes) and not is_without_faults:
+    if not is_without_faults and _has_added_or_removed_record(findings, baseline):
         return False
     has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
     # If the id of an input reaches no output, a changed number, such as a customer's total, may be the only sign that
@@ -46,6 +46,16 @@ def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_withou
     if has_input_without_output and any(change.has_id for change in findings.changes) and not is_without_faults:
         return False
     return not baseline.settings.ordered and not baseline.list_untraced_outputs()
+
+
+def _has_added_or_removed_record(findings: Findings, baseline: Baseline) -> bool:
+    """Return whether an unexpected record differs from each changed record in more than numbers.
+
+    Numbers are ignored because each restart of an application may add a further footer, such as "4 orders done".
+    """
+    outputs = baseline.first.ledger.outputs
+    labels = {outputs.label(source, change.actual.text) for source in outputs.sources for change in findings.changes}
+    return not set(map(mask_numbers, findings.difference.unexpected)) <= set(map(mask_numbers, labels))
 
 
 def describe_changes(findings: Findings) -> Iterator[str]:
