@@ -10,14 +10,13 @@ from pathlib import Path
 
 from scripts.long_forms.checkout import Checkout
 from scripts.long_forms.errors import UsageError
-from scripts.long_forms.form import Form, list_generated_files
+from scripts.long_forms.form import INTERRUPTED, Form, list_generated_files
 from scripts.long_forms.report import format_summary, format_table
 from scripts.long_forms.runner import Runner
 from scripts.long_forms.selection import Job, reject_selection_in_environment, select_jobs
 from scripts.long_forms.state import Result, State
 
 _USAGE_ERROR = 2
-_INTERRUPTED = 130
 
 
 def main(arguments: Sequence[str], table: Sequence[Form], root: Path) -> int:
@@ -36,7 +35,7 @@ def main(arguments: Sequence[str], table: Sequence[Form], root: Path) -> int:
         return _USAGE_ERROR
     except KeyboardInterrupt:
         print("make long: interrupted; repeat the command to resume", file=sys.stderr)
-        return _INTERRUPTED
+        return INTERRUPTED
     return 0 if has_passed else 1
 
 

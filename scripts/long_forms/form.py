@@ -12,6 +12,9 @@ from pathlib import Path
 from scripts.long_forms.needs import Need
 from scripts.long_forms.parameters import SEED, parse_value
 
+INTERRUPTED = 130
+"""The exit code of a form that has not finished, as after Ctrl-C. The same command then resumes that form."""
+
 _PLACEHOLDER = re.compile(r"\{([A-Z_]+)\}")
 _ASSIGNMENT = re.compile(r"([A-Z_]+)=(.*)", re.DOTALL)
 _VENV_PROGRAMS = ("python", "pytest")

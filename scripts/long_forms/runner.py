@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 from scripts.long_forms.checkout import Checkout
 from scripts.long_forms.execution import execute
-from scripts.long_forms.form import Form
+from scripts.long_forms.form import INTERRUPTED, Form
 from scripts.long_forms.parameters import SEED
 from scripts.long_forms.selection import Job
 from scripts.long_forms.state import Result, Run, State
@@ -77,6 +77,8 @@ class Runner:
             parts_path=parts_path,
             lock_descriptor=lock_descriptor,
         )
+        if exit_code == INTERRUPTED:
+            raise KeyboardInterrupt
         run = replace(run, result=Result.PASSED, duration_s=round(time.monotonic() - start_time, 1))
 
         if exit_code != 0:

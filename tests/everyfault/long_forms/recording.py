@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from scripts.long_forms.checkout import Checkout
-from scripts.long_forms.form import list_generated_files
+from scripts.long_forms.form import INTERRUPTED, list_generated_files
 from scripts.long_forms.parts import measure_once
 from scripts.long_forms.table import FORMS
 from tests.everyfault.long_forms.applications import Library
@@ -49,7 +49,8 @@ class Recorder:
             run = judge()
             if run.was_interrupted:
                 # Its row would count as an accusation.
-                raise SystemExit(f"{self._entry}: {label}: a signal has ended every-fault, so the trial is not stored")
+                print(f"{self._entry}: {label}: a signal has ended every-fault, so the trial is not stored", flush=True)
+                raise SystemExit(INTERRUPTED)
             self._keep_report(label, run)
             remarks = tuple(list_remarks(run)) if run.has_verdict else ()
             return self._build_trial(label, run)._replace(remarks=remarks, plain_kafka=plain_kafka)._asdict()

@@ -89,10 +89,11 @@ def test_uncommitted_code_is_rejected_before_a_trial(run_delivery):
 
 
 @pytest.mark.parametrize("exit_code", [-9, 143])
-def test_trial_that_a_signal_has_ended_is_not_stored(run_delivery, exit_code):
-    with pytest.raises(SystemExit, match="a signal has ended every-fault"):
+def test_trial_that_a_signal_has_ended_is_not_stored_and_interrupts_the_form(run_delivery, exit_code, capsys):
+    with pytest.raises(SystemExit, match=r"^130$"):
         run_delivery(NO_VERDICT._replace(exit_code=exit_code), "java-safe")
 
+    assert "a signal has ended every-fault" in capsys.readouterr().out
     assert load_results(delivery.FORM_NAME) == {}
 
 

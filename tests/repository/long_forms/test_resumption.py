@@ -1,5 +1,6 @@
 """Tests interruptions of ``make long``, and commands that run at the same time."""
 
+import os
 import shutil
 import signal
 
@@ -32,6 +33,18 @@ def test_interrupted_runner_ends_after_its_form_with_a_summary(project):
         assert runner.wait() == 130
         assert not any(map(is_process_running, pids))
     assert "1 passed, 0 failed, 0 could not run, 1 unfinished, 1 not started" in output
+
+
+def test_form_that_exits_as_interrupted_resumes_at_its_unfinished_part(project):
+    arguments = ("NAME=divided", "CASES=early blocking")
+    with project.run_until_blocked(*arguments) as (runner, (form_pid, _)):
+        os.kill(form_pid, signal.SIGINT)
+
+        assert runner.wait() == 130
+
+    project.run(*arguments)
+
+    assert (len(project.list_seeds("early")), len(project.list_seeds("blocking"))) == (1, 2)
 
 
 def test_failure_before_the_interruption_still_fails_the_batch(project):
