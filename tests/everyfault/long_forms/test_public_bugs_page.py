@@ -154,7 +154,8 @@ def test_reviews_explain_each_committed_trial():
 
 def test_readme_repeats_the_figures_of_the_page():
     (paragraph,) = (text for text in (ROOT / "README.md").read_text("utf-8").split("\n\n") if "unseen" in text)
+    summary, _, _ = (ROOT / "docs/reference/public-bugs.md").read_text("utf-8").partition("\n## ")
+    figure = re.compile(r"\d+ (?:of \d+|get a risk|ran only selected cases)")
 
-    assert re.findall(r"\d+ of \d+", paragraph) == read_figures(
-        (ROOT / "docs/reference/public-bugs.md").read_text("utf-8")
-    )
+    assert figure.findall(paragraph) == figure.findall(summary)
+    assert len(figure.findall(summary)) == 5

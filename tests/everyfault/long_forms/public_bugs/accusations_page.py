@@ -32,6 +32,7 @@ A [risk](delivery.md#what-should-i-do-about-a-risk) that does not fail the trial
 These are the risks, each with the number of correct configurations that get it: {risks}.
 
 A configuration with "only selected cases" ran just the cases that it was written to test, so its pass says nothing about the other default cases.
+Only the repaired variants ran all default cases of `--instances 2`. Of the other configurations, only [some services on frameworks](services.md#results-of-common-frameworks) had a second instance, and none ran `group-churn`.
 
 ### Programs with a defective client
 

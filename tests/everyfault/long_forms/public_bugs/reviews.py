@@ -70,7 +70,8 @@ REVIEWS: Mapping[str, Review] = {
         unrelated_cases=["gaps@Input#*"],
         note="The cause is that of kafkajs-562, in another client, and no case compacts the input. The wrong case is"
         " [another defect](../dev/every-fault-tests.md#losses-in-frameworks), which returns transaction markers as"
-        " records. Release 1.4.5 repairs the stall, but has that defect too, so the repaired variant uses 2.0.6.",
+        " records. The trial ended at that case, so the later cases did not run. The original list had 1.4.5 as the"
+        " repair. `every-fault` rightly accused that release of the same defect, so the repaired variant uses 2.0.6.",
     ),
     "kafka-python-2575": Review(
         note="The trigger is a refresh of the metadata at a moment when a Fetch is due, while each response is full."
