@@ -7,6 +7,7 @@ import pytest
 
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.run_reports import report_run
+from everyfault.application.model.attempts import ServiceStop, StopReason
 from everyfault.application.model.input_log import InputLog
 from everyfault.application.model.sources import Outputs
 from everyfault.application.model.transfers import WriteState
@@ -224,8 +225,9 @@ class TestRecordsWithoutId:
         assert any("(7 rows)" in line and "(6 rows)" in line for line in result.difference)
         assert "--compare id" in result.delivery.cause
 
-    def test_footer_of_each_process_suggests_to_compare_only_ids(self):
-        result = judge([*IDS[:2], "(2 rows)", *IDS[2:], "(4 rows)"], [*IDS, "(6 rows)"])
+    @pytest.mark.parametrize("footers", [["(2 rows)", "(4 rows)"], ["(6 rows)", "(0 rows)"]], ids=["split", "idle"])
+    def test_footer_of_each_process_suggests_to_compare_only_ids(self, footers):
+        result = judge([*IDS, *footers], [*IDS, "(6 rows)"])
 
         assert (result.shown, "--compare id" in result.delivery.cause) == ("unexpected 1/1", True)
 
@@ -242,6 +244,24 @@ class TestRecordsWithoutId:
         result = judge([*IDS, *lines], [*IDS, *usual_lines])
 
         assert (result.shown, "--compare id" in result.delivery.cause) == ("unexpected 1/1", False)
+
+    @pytest.mark.parametrize(
+        ("before", "after", "has_remark"),
+        [
+            pytest.param([*IDS, "(5 rows)"], [*IDS, "(5 rows)", "(0 rows)"], False, id="further footer"),
+            pytest.param([*IDS[1:], "(5 rows)"], [*IDS[1:], "(5 rows)", "(0 rows)"], False, id="still lost"),
+            pytest.param([*IDS[1:], "(5 rows)"], [*IDS, "(5 rows)", "(1 rows)"], True, id="missing record"),
+            pytest.param([*IDS, "(5 rows)"], [*IDS, "(5 rows)", "(6 rows)"], True, id="completed total"),
+        ],
+    )
+    def test_late_delivery_is_reported_only_if_the_rerun_adds_a_missing_record(self, before, after, has_remark):
+        done = [RELAY._replace(stop=ServiceStop(StopReason.COMMITTED))]
+        usual, earlier = (replace(build_orders_run(lines), attempts=done) for lines in ([*IDS, "(6 rows)"], before))
+        run = replace(build_orders_run(after), attempts=done * 2, before_rerun=earlier)
+
+        _, remarks = report_run(CASE, run, build_baseline(usual, input="orders.txt", service=True))
+
+        assert any("only after a restart" in remark.text for remark in remarks) == has_remark
 
     def test_loss_beside_a_footer_is_not_blamed_on_the_footer(self):
         result = judge([*IDS[1:], "(5 rows)"], [*IDS, "(6 rows)"])

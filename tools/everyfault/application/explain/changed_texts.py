@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from functools import partial
 from itertools import takewhile
 from typing import TYPE_CHECKING
 
@@ -37,7 +38,7 @@ def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_withou
     """
     if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False
-    # A record that a fault adds or removes is no varying text, and the option would hide that record.
+    # The option would hide such a record, as when a client returns a transaction marker.
     if not is_without_faults and _has_added_or_removed_record(findings, baseline):
         return False
     has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
@@ -49,13 +50,20 @@ def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_withou
 
 
 def _has_added_or_removed_record(findings: Findings, baseline: Baseline) -> bool:
-    """Return whether an unexpected record differs from each changed record in more than numbers.
+    """Return whether an unexpected record is neither a changed record nor a further footer.
 
-    Numbers are ignored because each restart of an application may add a further footer, such as "4 orders done".
+    Each restart may add a footer, such as "4 orders done". A footer has no id, and differs from the usual one only in
+    numbers.
     """
-    outputs = baseline.first.ledger.outputs
-    labels = {outputs.label(source, change.actual.text) for source in outputs.sources for change in findings.changes}
-    return not set(map(mask_numbers, findings.difference.unexpected)) <= set(map(mask_numbers, labels))
+    changed_texts: set[str] = set()
+    footer_forms: set[str] = set()
+    for source in baseline.outputs.sources:
+        label = partial(baseline.outputs.label, source)
+        index = baseline.traces.indexes[source]
+        footers = (entry for entry in baseline.first.list_entries(source) if not index.list_mentions(entry))
+        changed_texts.update(label(change.actual.text) for change in findings.changes)
+        footer_forms.update(mask_numbers(label(entry.text)) for entry in footers)
+    return any(mask_numbers(text) not in footer_forms for text in findings.difference.unexpected.keys() - changed_texts)
 
 
 def describe_changes(findings: Findings) -> Iterator[str]:
