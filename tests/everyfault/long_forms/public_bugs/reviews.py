@@ -70,8 +70,9 @@ REVIEWS: Mapping[str, Review] = {
         unrelated_cases=["gaps@Input#*"],
         note="The cause is that of kafkajs-562, in another client, and no case compacts the input. The wrong case is"
         " [another defect](../dev/every-fault-tests.md#losses-in-frameworks), which returns transaction markers as"
-        " records. The trial ended at that case, so the later cases did not run. The original list had 1.4.5 as the"
-        " repair. `every-fault` rightly accused that release of the same defect, so the repaired variant uses 2.0.6.",
+        " records. `--fail-fast` ends the trial at that case, so the later cases did not run. Release 1.4.5 repairs"
+        " the stall, but `every-fault` rightly accuses it of that other defect. The repaired variant therefore uses"
+        " 2.0.6, which is the only departure from the fixed list.",
     ),
     "kafka-python-2575": Review(
         note="The trigger is a refresh of the metadata at a moment when a Fetch is due, while each response is full."
