@@ -12,6 +12,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from everyfault.application.model.output import mask_numbers, shorten
+from everyfault.application.verdict.comparison.id_comparison import select_without_id
 
 if TYPE_CHECKING:
     from everyfault.application.verdict.accounting.differences import Change
@@ -38,7 +39,7 @@ def differs_only_beside_ids(findings: Findings, baseline: Baseline, *, is_withou
     """
     if findings.has_loss or findings.has_wrong_content or not findings.difference.unexpected:
         return False
-    # The option would hide such a record, as when a client returns a transaction marker.
+    # The option would hide an added or removed record, such as a transaction marker that a client has returned.
     if not is_without_faults and _has_added_or_removed_record(findings, baseline):
         return False
     has_input_without_output = bool(baseline.inputs_without_output - baseline.waiting_inputs)
@@ -59,11 +60,12 @@ def _has_added_or_removed_record(findings: Findings, baseline: Baseline) -> bool
     footer_forms: set[str] = set()
     for source in baseline.outputs.sources:
         label = partial(baseline.outputs.label, source)
-        index = baseline.traces.indexes[source]
-        footers = (entry for entry in baseline.first.list_entries(source) if not index.list_mentions(entry))
+        usual = baseline.first.outputs[source]
+        footers = select_without_id(usual, usual, baseline.traces.indexes[source])
         changed_texts.update(label(change.actual.text) for change in findings.changes)
         footer_forms.update(mask_numbers(label(entry.text)) for entry in footers)
-    return any(mask_numbers(text) not in footer_forms for text in findings.difference.unexpected.keys() - changed_texts)
+    other_texts = findings.difference.unexpected.keys() - changed_texts
+    return any(mask_numbers(text) not in footer_forms for text in other_texts)
 
 
 def describe_changes(findings: Findings) -> Iterator[str]:
