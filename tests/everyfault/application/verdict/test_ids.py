@@ -246,22 +246,30 @@ class TestRecordsWithoutId:
         assert (result.shown, "--compare id" in result.delivery.cause) == ("unexpected 1/1", False)
 
     @pytest.mark.parametrize(
-        ("before", "after", "has_remark"),
+        ("reason", "sign"),
+        [(StopReason.COMMITTED, "only after a restart"), (StopReason.QUIET, "stalled"), (None, "ended early")],
+        ids=["service", "service without commits", "job"],
+    )
+    @pytest.mark.parametrize(
+        ("before", "added", "has_work_left"),
         [
-            pytest.param([*IDS, "(5 rows)"], [*IDS, "(5 rows)", "(0 rows)"], False, id="further footer"),
-            pytest.param([*IDS[1:], "(5 rows)"], [*IDS[1:], "(5 rows)", "(0 rows)"], False, id="still lost"),
-            pytest.param([*IDS[1:], "(5 rows)"], [*IDS, "(5 rows)", "(1 rows)"], True, id="missing record"),
-            pytest.param([*IDS, "(5 rows)"], [*IDS, "(5 rows)", "(6 rows)"], True, id="completed total"),
+            pytest.param([*IDS, "(5 rows)"], ["(0 rows)"], False, id="further footer"),
+            pytest.param([*IDS[1:], "(6 rows)"], ["(0 rows)"], False, id="still lost"),
+            pytest.param([*IDS[1:], "(5 rows)"], [IDS[0], "(1 rows)"], True, id="missing record"),
+            pytest.param([*IDS, "(5 rows)"], ["(6 rows)"], True, id="completed total"),
         ],
     )
-    def test_late_delivery_is_reported_only_if_the_rerun_adds_a_missing_record(self, before, after, has_remark):
-        done = [RELAY._replace(stop=ServiceStop(StopReason.COMMITTED))]
-        usual, earlier = (replace(build_orders_run(lines), attempts=done) for lines in ([*IDS, "(6 rows)"], before))
-        run = replace(build_orders_run(after), attempts=done * 2, before_rerun=earlier)
+    def test_rerun_shows_work_left_only_if_it_restores_a_record(self, reason, sign, before, added, has_work_left):
+        attempts = [RELAY._replace(stop=ServiceStop(reason)) if reason else RELAY]
+        usual = replace(build_orders_run([*IDS, "(6 rows)"]), attempts=attempts)
+        earlier = replace(build_orders_run(before), attempts=attempts)
+        run = replace(build_orders_run([*before, *added]), attempts=attempts * 2, before_rerun=earlier)
 
-        _, remarks = report_run(CASE, run, build_baseline(usual, input="orders.txt", service=True))
+        result, remarks = report_run(CASE, run, build_baseline(usual, input="orders.txt", service=bool(reason)))
 
-        assert any("only after a restart" in remark.text for remark in remarks) == has_remark
+        signs = [remark.text for remark in remarks] + ["stalled"] * result.delivery.stalled
+        assert any(sign in text for text in signs) == has_work_left
+        assert not result.right
 
     def test_loss_beside_a_footer_is_not_blamed_on_the_footer(self):
         result = judge([*IDS[1:], "(5 rows)"], [*IDS, "(6 rows)"])

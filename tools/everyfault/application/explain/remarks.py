@@ -9,9 +9,9 @@ from everyfault.application.explain.covered_records import cite_rules
 from everyfault.application.explain.progress import describe_rewind
 from everyfault.application.faults.table import list_faults
 from everyfault.application.model.attempts import StopReason
+from everyfault.application.model.ledger import Ledger
 from everyfault.application.model.output import shorten
 from everyfault.application.verdict.accounting.acknowledgements import Account, RecordState
-from everyfault.application.verdict.outcome.reruns import has_rerun_delivered
 from everyfault.application.verdict.rulebook import rules
 from everyfault.application.verdict.rulebook.stops import only_retries_bad_records
 from everyfault.cases.outcomes import Outcome
@@ -21,7 +21,6 @@ from kafkaproto.common.wording import format_names
 
 if TYPE_CHECKING:
     from everyfault.application.model.settings import DeliverySettings
-    from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.application.verdict.outcome.findings import Findings
     from everyfault.application.verdict.outcome.judge import Verdict
     from everyfault.process.client_result import ClientResult
@@ -37,12 +36,12 @@ class Remark(NamedTuple):
     detail: str = ""
 
 
-def list_remarks(case: Case, verdict: Verdict, baseline: Baseline) -> Iterator[Remark]:
+def list_remarks(case: Case, verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
     """Yield all remarks on a run."""
-    yield from _list_service_remarks(case, verdict, baseline)
+    yield from _list_service_remarks(case, verdict.account.ledger)
     yield from _list_run_remarks(case, verdict.account, verdict.findings)
     yield from _list_rule_remarks(verdict.findings)
-    yield from _list_outcome_remarks(verdict, baseline.settings)
+    yield from _list_outcome_remarks(verdict, settings)
 
 
 def _list_outcome_remarks(verdict: Verdict, settings: DeliverySettings) -> Iterator[Remark]:
@@ -113,8 +112,7 @@ def _list_run_remarks(case: Case, account: Account, findings: Findings) -> Itera
         yield Remark(f"records of topic {topic} were not checked, since they cannot be decoded", reason)
 
 
-def _list_service_remarks(case: Case, verdict: Verdict, baseline: Baseline) -> Iterator[Remark]:
-    ledger = verdict.account.ledger
+def _list_service_remarks(case: Case, ledger: Ledger) -> Iterator[Remark]:
     first_part = ledger.before_rerun or ledger
     was_silent = ledger.has_stalled and ledger.faults.has_fatal_error
     if was_silent:
@@ -125,7 +123,7 @@ def _list_service_remarks(case: Case, verdict: Verdict, baseline: Baseline) -> I
     if rewind := describe_rewind(first_part):
         yield Remark("a commit moved an offset backwards, so a restart repeats records", rewind)
     had_seemed_done = ledger.before_rerun is not None and ledger.before_rerun.has_caught_up and not ledger.has_stalled
-    if had_seemed_done and has_rerun_delivered(verdict, baseline):
+    if had_seemed_done and ledger.has_delivered_in_rerun:
         progress = "committed all input" if ledger.caller is None else "got all calls"
         text = f"the service had {progress}, and delivered missing records only after a restart"
         yield Remark(text, "if it retries by itself, a longer --quiet-time shows that")

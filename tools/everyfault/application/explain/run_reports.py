@@ -51,7 +51,7 @@ def report_run(case: Case, ledger: Ledger, baseline: Baseline) -> RunReport:
 def report_verdict(case: Case, verdict: Verdict, baseline: Baseline) -> RunReport:
     """Describe the verdict on a run."""
     result = _build_result(case or _locate_loss(verdict.account), verdict, baseline)
-    return RunReport(result, list(list_remarks(case, verdict, baseline)))
+    return RunReport(result, list(list_remarks(case, verdict, baseline.settings)))
 
 
 def report_obstacle(case: Case, obstacle: str) -> Result:

@@ -71,6 +71,11 @@ class Ledger:
 
     A *rerun* starts the application once more, without faults, to show whether a restart delivers the missing records.
     """
+    has_futile_rerun: bool = False
+    """Whether the rerun has restored none of the lost or changed records, although it may have added a footer.
+
+    `judge_run` sets this field, since only a comparison with the baseline shows that.
+    """
     commits: Sequence[Commit] = ()
     """The commits that took effect, in their order."""
     fetches: Sequence[Fetch] = ()
@@ -152,7 +157,7 @@ class Ledger:
             return False
         # If a service commits no offsets, only new output in the rerun shows that work was left. That test does not
         # apply with --input-command, where the response to an incoming call takes the place of a commit.
-        return stop.reason is StopReason.STALLED or (self.rerun_output_count > 0 and self.caller is None)
+        return stop.reason is StopReason.STALLED or (self.has_delivered_in_rerun and self.caller is None)
 
     @property
     def has_ended_early(self) -> bool:
@@ -160,7 +165,7 @@ class Ledger:
         earlier = self.before_rerun
         if earlier is None or earlier.stop is not None:
             return False
-        return earlier.has_unread_records or self.rerun_output_count > 0
+        return earlier.has_unread_records or self.has_delivered_in_rerun
 
     @property
     def output_count(self) -> int:
@@ -170,9 +175,11 @@ class Ledger:
         return line_count + record_count + len(self.http_output)
 
     @property
-    def rerun_output_count(self) -> int:
-        """The number of records and lines that the rerun added to the output, or 0 if the run had no rerun."""
-        return 0 if self.before_rerun is None else self.output_count - self.before_rerun.output_count
+    def has_delivered_in_rerun(self) -> bool:
+        """Whether a rerun has added output that shows that the application had work left."""
+        if self.before_rerun is None or self.has_futile_rerun:
+            return False
+        return self.output_count > self.before_rerun.output_count
 
     @cached_property
     def startup_write_count(self) -> int:

@@ -6,6 +6,7 @@ and the records that are unexpected, reordered or duplicated.
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.application.verdict.accounting.acknowledgements import Account
@@ -56,9 +57,23 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline, *, has_wrong_contr
         findings = compare_with_baseline(account, baseline, case, has_wrong_control=has_wrong_control)
     else:
         findings = check_acknowledgements(account, baseline)
+    if _has_futile_rerun(ledger, findings, baseline):
+        account = baseline.build_account(replace(ledger, has_futile_rerun=True))
     verdict = _decide(case, account, findings, baseline, has_wrong_control=has_wrong_control)
     may_be_aggregation = verdict.is_wrong and bool(case) and _may_be_aggregation(verdict, baseline)
     return verdict._replace(may_be_aggregation=may_be_aggregation)
+
+
+def _has_futile_rerun(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
+    """Return whether records are lost or changed, and the rerun has not reduced their number."""
+    if ledger.before_rerun is None or not (findings.has_uncovered_record or findings.has_replaced_record):
+        return False
+    earlier = compare_with_baseline(baseline.build_account(ledger.before_rerun), baseline)
+    return _count_missing_or_replaced(findings) >= _count_missing_or_replaced(earlier)
+
+
+def _count_missing_or_replaced(findings: Findings) -> int:
+    return len(findings.fates.missing) + sum(change.is_replacement for change in findings.changes)
 
 
 def _decide(

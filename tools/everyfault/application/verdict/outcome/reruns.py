@@ -13,7 +13,7 @@ from everyfault.application.model.attempts import StopReason
 from everyfault.application.model.entries import count_texts
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict.accounting.missing_records import Fate
-from everyfault.application.verdict.outcome.findings import Findings, compare_with_baseline
+from everyfault.application.verdict.outcome.findings import compare_with_baseline
 from everyfault.application.verdict.outcome.judge import Verdict, has_endless_fault
 from everyfault.application.verdict.rulebook.stops import only_retries_bad_records
 from everyfault.cases.broker_apis import CONSUMER_APIS
@@ -59,19 +59,6 @@ def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
     has_open_transaction = any(log.has_open_transaction for log in ledger.logs.values())
     has_work_left = ledger.has_unread_records or has_unread_topic or has_open_transaction
     return ledger.faults.has_clean_restart and has_had_time and not has_work_left
-
-
-def has_rerun_delivered(verdict: Verdict, baseline: Baseline) -> bool:
-    """Return whether a rerun has delivered a record that was missing or replaced, and not just a further footer."""
-    ledger = verdict.account.ledger
-    if ledger.before_rerun is None or ledger.rerun_output_count <= 0:
-        return False
-    earlier = compare_with_baseline(baseline.build_account(ledger.before_rerun), baseline)
-    return _count_absent(verdict.findings) < _count_absent(earlier)
-
-
-def _count_absent(findings: Findings) -> int:
-    return len(findings.fates.missing) + sum(change.is_replacement for change in findings.changes)
 
 
 def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
