@@ -28,6 +28,7 @@ from tests.everyfault.application.scripted_trial import run_trial
 
 CASE = build_case("rejected-write@Produce#1")
 IDS = [f"A{number}" for number in range(7001, 7007)]
+BALANCES = [f"balance {total}" for total in range(50, 301, 50)]
 FORMS = {
     "array": json.dumps,
     "Loki": lambda ids: json.dumps({"streams": [{"values": [["1", f"order {each} was paid"] for each in ids]}]}),
@@ -238,6 +239,7 @@ class TestRecordsWithoutId:
             pytest.param(["marker", "(7 rows)"], ["(6 rows)"], id="added beside a footer"),
             pytest.param([], ["balance 300"], id="vanished"),
             pytest.param(["balance 250"], ["balance 200", "balance 300"], id="vanished beside a change"),
+            pytest.param([*BALANCES, "balance 350"], BALANCES, id="input counted twice"),
         ],
     )
     def test_added_or_vanished_record_does_not_suggest_to_compare_only_ids(self, lines, usual_lines):
@@ -270,6 +272,18 @@ class TestRecordsWithoutId:
         signs = [remark.text for remark in remarks] + ["stalled"] * result.delivery.stalled
         assert any(sign in text for text in signs) == has_work_left
         assert not result.right
+
+    def test_stall_stays_a_hang_if_the_rerun_delivers_with_other_serial_numbers(self):
+        def build(*processes, **fields):
+            lines = [f"{each} is number {number}" for ids in processes for number, each in enumerate(ids)]
+            attempts = [RELAY._replace(stop=ServiceStop(StopReason.QUIET))] * len(processes)
+            return replace(build_orders_run(lines), attempts=attempts, **fields)
+
+        run = build(IDS[:3], IDS[3:], before_rerun=build(IDS[:3]))
+
+        result, _ = report_run(CASE, run, build_baseline(build(IDS), input="orders.txt", service=True))
+
+        assert result.shown == "hung 1/1"
 
     def test_loss_beside_a_footer_is_not_blamed_on_the_footer(self):
         result = judge([*IDS[1:], "(5 rows)"], [*IDS, "(6 rows)"])

@@ -56,14 +56,17 @@ def _has_added_or_removed_record(findings: Findings, baseline: Baseline) -> bool
     Each restart may add a footer, such as "4 orders done". A footer has no id, and differs from the usual one only in
     numbers.
     """
+    input_count = len(baseline.list_work(baseline.first.ledger))
     changed_texts: set[str] = set()
     footer_forms: set[str] = set()
     for source in baseline.outputs.sources:
         label = partial(baseline.outputs.label, source)
         usual = baseline.first.outputs[source]
-        footers = select_without_id(usual, usual, baseline.traces.indexes[source])
+        without_id = select_without_id(usual, usual, baseline.traces.indexes[source])
         changed_texts.update(label(change.actual.text) for change in findings.changes)
-        footer_forms.update(mask_numbers(label(entry.text)) for entry in footers)
+        # A record for each input, such as a balance, is no footer. A further one shows that an input counted twice.
+        if len(without_id) < input_count:
+            footer_forms.update(mask_numbers(label(entry.text)) for entry in without_id)
     other_texts = findings.difference.unexpected.keys() - changed_texts
     return any(mask_numbers(text) not in footer_forms for text in other_texts)
 

@@ -65,11 +65,18 @@ def judge_run(case: Case, ledger: Ledger, baseline: Baseline, *, has_wrong_contr
 
 
 def _has_futile_rerun(ledger: Ledger, findings: Findings, baseline: Baseline) -> bool:
-    """Return whether records are lost or changed, and the rerun has not reduced their number."""
+    """Return whether records are lost or changed, and the rerun has restored none."""
     if ledger.before_rerun is None or not (findings.has_uncovered_record or findings.has_replaced_record):
         return False
     earlier = compare_with_baseline(baseline.build_account(ledger.before_rerun), baseline)
+    # A restored record may have another serial number, and so count as replaced.
+    if _count_missing_without_summaries(findings) < _count_missing_without_summaries(earlier):
+        return False
     return _count_missing_or_replaced(findings) >= _count_missing_or_replaced(earlier)
+
+
+def _count_missing_without_summaries(findings: Findings) -> int:
+    return sum(not record.is_summary for record in findings.fates.missing)
 
 
 def _count_missing_or_replaced(findings: Findings) -> int:
