@@ -1,6 +1,6 @@
 name: Release
 
-# A tag such as v0.10.0 publishes that version, once the first tier has passed. docs/dev/building.md says what this needs.
+# A tag such as v0.11.0 publishes that version, once the first tier has passed. docs/dev/building.md says what this needs.
 on:
   push:
     tags: ["v*"]

@@ -44,11 +44,13 @@ def record_fault_routes(record_request, cluster_path, *, leader):
 
 
 def record_lifecycle_routes(record_request, cluster_path):
-    """Elect, kill and start nodes, and then fork, reset and delete the cluster. Node 77 does not exist."""
+    """Take each action on a node, and then fork, reset and delete the cluster. Node 77 does not exist."""
     for action in ("2/elect", "3/kill", "77/kill"):
         record_request(f"POST {cluster_path}/nodes/{action}")
     record_request(f"GET {cluster_path}/state")
-    record_request(f"POST {cluster_path}/nodes/3/start")
+    for action in ("3/start", "3/pause", "3/resume", "3/stop"):
+        record_request(f"POST {cluster_path}/nodes/{action}")
+    record_request(f"POST {cluster_path}/nodes/3/start", note="after a stop")
     record_request(f"POST {cluster_path}/fork", {})
     record_request(f"POST {cluster_path}/reset")
     record_request(f"POST {cluster_path}/nodes/2/kill")

@@ -31,7 +31,7 @@ FILLED_VERSION_4 = FILLED_STATE.with_name("da5fcd4_filled_state.json")
 FILLED_VERSION_4_FILES = [FILLED_VERSION_4, FILLED_STATE.with_name("e7c94b4_filled_state.json")]
 """The file of 0.8.0 adds the records of first offsets, of voters and of certificates."""
 FILLED_VERSION_5 = FILLED_STATE.with_name("a5cf612_filled_state.json")
-"""The file of 0.9.0 adds the losses, a rejected retention and the record of a shutdown."""
+"""The file of 0.9.0 adds the losses, a rejected retention and the record of a shutdown. 0.10.0 has the same fields."""
 LOSS_STATES = {
     (path.stem, history): stage
     for path in sorted(Path(__file__).parent.glob("data/loss-states/*.json"))
@@ -54,6 +54,7 @@ def test_released_state_file_resumes_with_the_same_changes_and_endings(name, tmp
         ("da5fcd4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
         ("e7c94b4", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
         ("a5cf612", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
+        ("b5a8c84", {"queued", "launched", "returned", "failed"}, {"replaced_goals", "command_options"}),
     ],
 )
 def test_released_state_files_have_each_stage_and_fill_each_part(

@@ -126,6 +126,8 @@ def record_combined_nodes(transcript: Transcript) -> None:
         record_report(transcript, "plan -C $healthy --restart-all")
         record_report(transcript, "health -C $healthy --node-id 2 --release-version 4.2 --wait 60")
         record_report(transcript, "health -C $healthy --node-id 2 --release-version 4.4")
+        record_report(transcript, "health -C $healthy --only-levels 4.0")
+        record_report(transcript, "health -C $healthy --only-levels 3.9")
         transcript.run("kafka-upgrade ok-to-stop -C $healthy --node-id 77")
         transcript.run("kafka-upgrade check -C $healthy --gone 2")
         transcript.run("kafka-upgrade check -C $healthy --expect-cluster-id MkU3OEVBNTcwNTJENDM2Qg")
