@@ -8,6 +8,9 @@ import warnings
 from kafkaproto.config import validators
 from kafkaproto.config.values import TRIMMED, ConfigValue
 
+_PATTERN_ERRORS = (re.error, OverflowError, RecursionError)
+"""What ``re`` raises for an invalid pattern, an excessive count, and too many nested groups."""
+
 _THROTTLED_REPLICAS = "[partitionId]:[brokerId],[partitionId]:[brokerId],..."
 _THROTTLED_REPLICA = re.compile(r"(?:[0-9]+:[0-9]+)?")
 
@@ -105,7 +108,7 @@ def _is_client_match(value: ConfigValue) -> bool:
             # A client's pattern is only parsed. re.compile rejects a lookbehind of varying length, which Java accepts,
             # and takes milliseconds for each set of non-ASCII characters.
             re._parser.parse(pattern)  # type: ignore[attr-defined]  # noqa: SLF001
-        except validators.PATTERN_ERRORS:
+        except _PATTERN_ERRORS:
             return False
     return True
 

@@ -59,7 +59,7 @@ class TableReader:
         if "one_of" in self._remaining:
             rules.append(self._pop_choices("one_of"))
         if "each_of" in self._remaining:
-            rules.append(validators.list_of(self._pop_choices("each_of")))
+            rules.append(validators.list_of(self._pop_choices("each_of"), duplicates=True))
         if "pattern" in self._remaining:
             rules.append(self._pop_pattern())
         if self._pop_flag("not_empty"):
@@ -85,7 +85,7 @@ class TableReader:
         choices = self._remaining.pop(key)
         is_string_list = isinstance(choices, list) and all(isinstance(choice, str) for choice in choices)
         if not is_string_list or not choices:
-            raise self.build_error("one_of and each_of must be lists of strings")
+            raise self.build_error('one_of and each_of must be lists of strings, such as ["1", "2"]')
         return validators.in_list(choices)
 
     def _pop_pattern(self) -> Validator:

@@ -18,7 +18,7 @@ by release (`BUILTIN`) apply only on request. A TOML file looks like this::
                                     # empty = true and any = true; the value must satisfy every rule that is given
     source = "illustrative"
 
-A pattern uses the syntax of Python's ``re`` and must match the whole value.
+A rule judges a value as Kafka parses it. A pattern is a Python regular expression that must match the whole value.
 
 A Python file may define ``CONSTRAINTS``, an iterable of `Constraint`. It may also define the functions ``broker`` and
 ``topic``, which receive a `ConfigDef` and add definitions and constraints to it. The file is executed, so it can run
@@ -30,6 +30,7 @@ would pass. A file without constraints says so, with ``constraint = []`` or ``CO
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from os import PathLike
@@ -40,8 +41,11 @@ from kafkaproto.common.text_files import TextFileError, parse_toml, read_text_fi
 from kafkaproto.config import validators
 from kafkaproto.config.constraint_tables import TableReader
 from kafkaproto.config.definitions import NO_DEFAULT, ConfigDef
+from kafkaproto.config.meaningless_rules import find_meaningless_rules
 from kafkaproto.config.validators import Validator
 from kafkaproto.config.values import ConfigError, ConfigType, text_of
+
+_log = logging.getLogger("kafkaproto.config")
 
 Resource: TypeAlias = Literal["broker", "topic"]
 
@@ -169,7 +173,8 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
     """Load constraints from a file: Python if its name ends in ``.py``, otherwise TOML.
 
     `BUILTIN` selects the bundled constraints, unless a file has that name. Raises ``OSError``, or ``ConfigError`` for
-    an empty file, an invalid key, an undefined config, or two constraints on one config at the same level.
+    an empty file, an invalid key, an undefined config, or two constraints on one config at the same level. Logs a
+    warning for each rule that has no meaning for the type of its config.
     """
     if path == BUILTIN and not Path(path).is_file():
         from kafkaproto.config.release_constraints import build_release_constraints
@@ -182,8 +187,10 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
     from kafkaproto.config.builtin import broker_configs, topic_configs
 
     # Apply the constraints once, so that a mistake is reported when the file is loaded.
-    constraints.broker(broker_configs())
-    constraints.topic(topic_configs())
+    configs_by_resource = {"broker": constraints.broker(broker_configs()), "topic": constraints.topic(topic_configs())}
+    for resource, configs in configs_by_resource.items():
+        for rule in find_meaningless_rules(resource, configs):
+            _log.warning("%s: %s", path, rule.text)
     return constraints
 
 

@@ -13,7 +13,14 @@ from enum import Enum
 from types import MappingProxyType
 from typing import Final, TypeAlias
 
-from kafkaproto.config.validators import DistinctEntries, Validator, rejects
+from kafkaproto.config.validators import (
+    DistinctEntries,
+    PatternTimeoutError,
+    Validator,
+    join_rules,
+    rejects,
+    split_by_meaning,
+)
 from kafkaproto.config.values import ConfigError, ConfigType, ConfigValue, Password, parse_value, text_of
 from kafkaproto.schema.config_facts import listener_suffix
 from kafkaproto.schema.secrets import HIDDEN
@@ -201,10 +208,8 @@ class ConfigDef:
 
         if not isinstance(default_value, NoDefault):
             default_value = _parse_default(name, type, default_value)
-            if validator is not None and rejects(validator, _unwrap_password(default_value)):
-                raise ConfigError(name, f"the default value breaks the rule: {validator.rule}")
 
-        self._keys[name] = ConfigKey(
+        key = ConfigKey(
             name=name,
             type=type,
             documentation=documentation,
@@ -221,6 +226,9 @@ class ConfigDef:
             alternative_string=alternative_string,
             mv_validators=mv_validators or {},
         )
+        if not isinstance(default_value, NoDefault) and (rule := find_broken_rule(key, validator, default_value)):
+            raise ConfigError(name, f"the default value breaks the rule: {rule}")
+        self._keys[name] = key
         return self
 
     def copy(self) -> ConfigDef:
@@ -280,7 +288,8 @@ class ConfigDef:
 
         The result has at most one violation, which names every violated rule. A ``text`` of ``None`` means that the
         config has no value. If ``metadata_version`` is ``None``, only the base validator applies. An undefined config
-        has no violations.
+        has no violations, and neither has a rule without a meaning for the config's type. Raises ``ConfigError`` if a
+        pattern takes too long.
         """
         key = self.key_of(name)
         if key is None:
@@ -296,18 +305,35 @@ class ConfigDef:
         value: ConfigValue = None
         if text is not None:
             try:
-                value = _unwrap_password(self.parse(name, text))
+                value = self.parse(name, text)
             except ConfigError as error:
                 return [Violation(name, display_text, (error.rule,))]
         elif not key.has_default:
             return [Violation(name, display_text, ("must be given: it has no default",))]
 
         candidates = (key.validator, key.mv_validator_at(metadata_version))
-        validators = [validator for validator in candidates if validator is not None]
-        violated_rules = tuple(validator.rule for validator in validators if rejects(validator, value))
+        rules = (find_broken_rule(key, validator, value) for validator in candidates)
+        violated_rules = tuple(rule for rule in rules if rule is not None)
         if not violated_rules:
             return []
         return [Violation(name, display_text, violated_rules)]
+
+
+def find_broken_rule(key: ConfigKey, validator: Validator | None, value: ConfigValue) -> str | None:
+    """Return the validator's rule if a parsed value of the config violates it. Raises `PatternTimeoutError`.
+
+    The parts of the rule that have no meaning for the config's type are left out.
+    """
+    if validator is None:
+        return None
+    parts, _ = split_by_meaning(validator, key.type)
+    # A validator receives the text of a password.
+    plain_value = value.value if isinstance(value, Password) else value
+    try:
+        is_broken = any(rejects(part, plain_value) for part in parts)
+    except PatternTimeoutError as error:
+        raise PatternTimeoutError(key.name, error.rule) from None
+    return join_rules(parts) if is_broken else None
 
 
 def _parse_default(name: str, config_type: ConfigType, value: ConfigValue) -> ConfigValue:
@@ -322,8 +348,3 @@ def _parse_default(name: str, config_type: ConfigType, value: ConfigValue) -> Co
             return value
         case _:
             return parse_value(name, config_type, text_of(value) or "")
-
-
-def _unwrap_password(value: ConfigValue) -> ConfigValue:
-    """Return the value as validators receive it: the text of a password, and any other value unchanged."""
-    return value.value if isinstance(value, Password) else value

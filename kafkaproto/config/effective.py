@@ -7,8 +7,7 @@ from functools import cache
 from typing import NamedTuple
 
 from kafkaproto.config.builtin import broker_fallbacks, broker_synonym
-from kafkaproto.config.definitions import ConfigDef, Violation
-from kafkaproto.config.validators import rejects
+from kafkaproto.config.definitions import ConfigDef, Violation, find_broken_rule
 from kafkaproto.config.values import ConfigError, whole_number
 from kafkaproto.schema.config_facts import config_facts
 
@@ -23,7 +22,7 @@ class EffectiveValue(NamedTuple):
 
 
 @cache
-def _map_fallbacks() -> Mapping[str, Mapping[str, int]]:
+def map_fallbacks() -> Mapping[str, Mapping[str, int]]:
     """Map each broker config that has fallbacks to their names and the length of their units in milliseconds."""
     fallbacks = {broker_synonym(name): broker_fallbacks(name) for name in config_facts("topic")}
     return {name: units for name, units in fallbacks.items() if name and units}
@@ -35,7 +34,7 @@ def find_effective_value(values: Mapping[str, str | None], name: str) -> Effecti
     if text is not None:
         return EffectiveValue(name, text)
 
-    for fallback, unit_ms in _map_fallbacks().get(name, {}).items():
+    for fallback, unit_ms in map_fallbacks().get(name, {}).items():
         fallback_text = values.get(fallback) or ""
         number = whole_number(fallback_text.strip(), bits=64)
         if number is not None:
@@ -59,12 +58,12 @@ def find_broken_constraint(configs: ConfigDef, name: str, text: str, level: int)
     except ConfigError:
         # A value of an invalid type violates the definition, not the constraint.
         return None
-    return validator.rule if rejects(validator, value) else None
+    return find_broken_rule(key, validator, value)
 
 
 def find_synonym_violations(values: Mapping[str, str | None], broker: ConfigDef, level: int) -> Iterator[Violation]:
     """Yield a violation for each fallback config whose value violates the constraint of the config it replaces."""
-    for name in _map_fallbacks():
+    for name in map_fallbacks():
         effective = find_effective_value(values, name)
         if effective is None or effective.source == name:
             continue

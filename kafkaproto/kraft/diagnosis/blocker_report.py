@@ -15,7 +15,7 @@ from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.protocol.releases import METADATA_VERSION
 
 if TYPE_CHECKING:
-    from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues
+    from kafkaproto.kraft.controller_rules.configs.audit import NotAudited
     from kafkaproto.kraft.controller_rules.configs.findings import Finding
 
 
@@ -102,8 +102,8 @@ class Blocker:
         if self.found.static:
             # The remedies for static configs differ only in whether they offer to unregister the broker.
             return self.update, self.role, bool(self.advice.commands)
-        # The command for a dynamic config names that config.
-        return self.update, self.role, self.found.violation.config
+        # The command for a dynamic config names that config, and the text names the value after a deletion.
+        return self.update, self.role, self.found.violation.config, self.advice.text
 
     def as_json(self) -> dict[str, object]:
         """Return the blocker as a JSON object."""
@@ -143,7 +143,7 @@ class Report:
     updates: tuple[Update, ...]
     obstacles: tuple[Blocker, ...]
     skipped: tuple[int, ...]
-    omissions: tuple[Omission | ReplacedValues, ...] = ()
+    omissions: tuple[NotAudited, ...] = ()
 
     @property
     def blocked(self) -> bool:

@@ -21,10 +21,11 @@ from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, METADATA_VERSION
 
 if TYPE_CHECKING:
-    from kafkaproto.kraft.controller_rules.configs.audit import Omission, ReplacedValues
+    from kafkaproto.kraft.controller_rules.configs.audit import NotAudited
     from kafkaproto.kraft.controller_rules.configs.findings import Finding
     from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
     from kafkaproto.kraft.controller_rules.options import ValidationSettings
+    from kafkaproto.kraft.diagnosis.config_deletion import FindStaticConfigs, Replacements
     from kafkaproto.kraft.metadata.quorum import Voter
 
 
@@ -61,6 +62,7 @@ class UpgradeContext:
     * ``topic_names``, if set, replace the topic names of the image.
     * ``may_hold_only_copy`` returns whether a broker may have a partition's only complete copy. The mock does not set
       it, because scanning all partitions for one request would delay its other clients.
+    * ``find_static_configs`` returns the static configs of a node whose registration lacks them.
     """
 
     voters: frozenset[int]
@@ -70,6 +72,7 @@ class UpgradeContext:
     connection: remedies.Connection = field(default_factory=remedies.Connection)
     topic_names: Sequence[str] | None = None
     may_hold_only_copy: Callable[[int], bool] | None = None
+    find_static_configs: FindStaticConfigs | None = None
 
     def is_running(self, controller_id: int) -> bool | None:
         """Return whether the controller is running, or ``None`` if that is unknown."""
@@ -109,7 +112,7 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
     """Report everything that blocks the updates, each with its remedy.
 
     ``situation`` is the input of feature validation, and ``around`` has the inputs that the image lacks. The report has
-    no obstacles if the updates can be made.
+    no obstacles if the updates can be made. Raises ``PatternTimeoutError``.
     """
     blockers = []
     for rejection in islice(find_rejections(situation, updates), OBSTACLES_MAX):
@@ -128,12 +131,13 @@ def find_blockers(situation: FeatureContext, updates: Sequence[Update], around: 
 
 def _audit_configs(
     features: FeatureContext, updates: Sequence[Update], context: UpgradeContext
-) -> tuple[list[Blocker], tuple[Omission | ReplacedValues, ...]]:
+) -> tuple[list[Blocker], tuple[NotAudited, ...]]:
     """Return the configs that block a change of metadata.version, and the configs that could not be checked."""
     if context.rules is None:
         return [], ()
     # Imported here for the same reason as in `rules_if_checked`.
     from kafkaproto.kraft.controller_rules.configs.audit import audit, find_version_update
+    from kafkaproto.kraft.diagnosis.config_deletion import Replacements
 
     version_update = find_version_update(features, updates)
     if version_update is None:
@@ -141,10 +145,11 @@ def _audit_configs(
 
     image = features.image
     result = audit(image, context.rules, version_update.level, context.topic_names)
+    replacements = Replacements(image, context.rules, version_update.level, context.find_static_configs)
     blockers = []
     for finding in result.findings:
         role = _find_broker_role(image, finding.broker_id)
-        advice = _advise_on_config(image, finding, context)
+        advice = _advise_on_config(image, finding, replacements, context)
         blockers.append(Blocker.of(version_update, finding, role, advice))
     return blockers, result.omissions
 
@@ -242,30 +247,29 @@ def _advise_on_registered_controller(
     return Advice((removal, Clause(", then", retire_command)), Action.UPGRADE_OR_REMOVE_VOTER)
 
 
-def _advise_on_config(image: Image, finding: Finding, context: UpgradeContext) -> Advice:
+def _advise_on_config(image: Image, finding: Finding, replacements: Replacements, context: UpgradeContext) -> Advice:
     """Choose the remedy for an invalid config."""
     broker_id = finding.broker_id
     if finding.static:
         repair = f"change it in server.properties of broker {broker_id} and restart the broker"
         return _advise_on_broker(broker_id, repair, context)
 
-    connection = context.connection
     resource = finding.resource
     config_name = finding.violation.config
     is_cluster_wide_min_isr = not resource.name and config_name == MIN_INSYNC_REPLICAS
     is_elr_enabled = bool(image.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION))
     is_required_by_elr = is_cluster_wide_min_isr and is_elr_enabled
     is_default = config_name not in image.configs.get(resource, {})
-    if is_required_by_elr or is_default:
-        # The config cannot be deleted, so the operator has to choose another value.
-        return advise_config_change("", resource, {config_name: "VALUE"}, connection)
+    replacement = None if is_required_by_elr or is_default else replacements.find(finding)
 
-    deletion = {config_name: None}
+    text = "give it another value"
+    if replacement is not None:
+        text += f", or delete it, after which {replacement}"
     if broker_id is not None and not _is_registered(image, broker_id):
         # Configs outlive a registration, but can be altered only while the node is registered.
-        text = f"start a broker with the id {broker_id}, as no such node is registered, then"
-        return advise_config_change(text, resource, deletion, connection)
-    return advise_config_change("give it another value, or", resource, deletion, connection)
+        text = f"start a broker with the id {broker_id}, as no such node is registered, then {text}"
+    change = {config_name: "VALUE" if replacement is None else None}
+    return advise_config_change(text, resource, change, context.connection)
 
 
 def _is_registered(image: Image, node_id: int) -> bool:

@@ -17,7 +17,8 @@ def advise_config_change(
     """Return ``text`` followed by the command for the changes, or by the manual work if there is no such command."""
     if remedies.fits_command_line(changes):
         return Advice.of(text, remedies.alter_configs(resource, changes, at))
-    return Advice.of(f"{text} {_describe_manual_change(resource, changes)}".lstrip())
+    manual_change = _describe_manual_change(resource, changes)
+    return Advice.of(f"{text}: {manual_change}" if text else manual_change)
 
 
 def _describe_manual_change(resource: Resource, changes: Mapping[str, str | None]) -> str:

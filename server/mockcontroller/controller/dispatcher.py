@@ -2,8 +2,9 @@
 
 It runs in the controller's task, or in another task while the controller's is idle (see ``event_queue``).
 
-An exception in a handler becomes UNKNOWN_SERVER_ERROR, as in Kafka. If even that response cannot be built, the
-exception goes to the request's connection, and never to the controller's task.
+An exception in a handler becomes UNKNOWN_SERVER_ERROR, as in Kafka, but the timeout of a constraint's pattern becomes
+INVALID_CONFIG. If even that response cannot be built, the exception goes to the request's connection, and never to the
+controller's task.
 
 The module is imported at the first request, to keep handlers and error codes out of start-up.
 """
@@ -124,7 +125,7 @@ class RequestDispatcher:
                 return self._write(result, context, promise)
             return self._apply_result(result, context, promise, needs_leader)
         except Exception as error:
-            return self._report_crash(context, error)
+            return self._report_exception(context, error)
 
     def _run_interception(self, request: InterceptedRequest, promise: Promise[Reply]) -> Promise[Reply]:
         """Let the faults handle a forwarded request, in a task that ends with this node."""
@@ -163,8 +164,14 @@ class RequestDispatcher:
             return self._forward(result, context, promise or Promise())
         return self._write(result, context, promise)
 
-    def _report_crash(self, context: RequestContext, error: Exception) -> Reply:
-        """Log an unexpected exception, and return the error response for its request."""
+    def _report_exception(self, context: RequestContext, error: Exception) -> Reply:
+        """Log an exception that has ended a request, and return the error response."""
+        # Imported only here, since most nodes never load a config rule.
+        from kafkaproto.config.validators import PatternTimeoutError
+
+        if isinstance(error, PatternTimeoutError):
+            logger.warning("API key %d from %s failed: %s", context.request.api_key, context.client.peer, error)
+            return self._build_error_reply(context, ErrorCode.INVALID_CONFIG, str(error))
         logger.error("API key %d from %s failed", context.request.api_key, context.client.peer, exc_info=error)
         return self._build_error_reply(
             context, ErrorCode.UNKNOWN_SERVER_ERROR, "internal error in the mock; see its log"
@@ -184,7 +191,7 @@ class RequestDispatcher:
                 body = forwarded.wrap(inner_reply.body, inner_reply.version)
             except Exception as error:
                 # The connection carries the requests of all the broker's clients, so only the inner request fails.
-                inner_reply = self._report_crash(forwarded.context, error)
+                inner_reply = self._report_exception(forwarded.context, error)
                 body = forwarded.wrap(inner_reply.body, inner_reply.version)
             return Reply(body, outer_version, forwarded=(forwarded.context, inner_reply))
 
@@ -223,7 +230,7 @@ class RequestDispatcher:
             return wrap(local_response)
 
         def respond_to_crash(error: Exception) -> None:
-            promise.set_result(self._report_crash(forwarded.context, error))
+            promise.set_result(self._report_exception(forwarded.context, error))
 
         async def wait_for_response() -> None:
             """Wait for the local write, if any, and send the request to the leader unless that settles it."""
@@ -270,7 +277,7 @@ class RequestDispatcher:
             except NotLeaderError:
                 response = self._build_not_controller_reply(context)
             except Exception as error:
-                response = self._report_crash(context, error)
+                response = self._report_exception(context, error)
 
             if isinstance(response, Reply):
                 reply_promise.set_result(response)

@@ -59,8 +59,11 @@ class UpgradeView:
         self._bootstrap_arguments = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
 
     def render(self) -> UpgradeShape:
-        """Plan the upgrade, and return the report in its JSON form."""
-        assessment = plan_upgrade(self._build_facts(), self._goal)
+        """Plan the upgrade, and return the report in its JSON form. Raises ``OptionError`` for a slow pattern."""
+        try:
+            assessment = plan_upgrade(self._build_facts(), self._goal)
+        except GoalError as error:
+            raise OptionError(str(error)) from None
         return {
             "blocked": bool(assessment.blockers),
             "headline": describe_prediction(assessment),

@@ -142,7 +142,7 @@ def rules(tmp_path: Path) -> Constraints:
 
 
 def test_toml_constraints_are_described_with_their_levels(rules: Constraints) -> None:
-    compacted = validators.list_of(validators.in_list(["compact"]))
+    compacted = validators.list_of(validators.in_list(["compact"]), duplicates=True)
     assert describe(rules.constraints) == [
         "broker acme.tier from metadata.version 33: must match s.* (illustrative)",
         f"topic cleanup.policy from metadata.version 28: {compacted.rule} and must not be empty",

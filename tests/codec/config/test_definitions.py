@@ -288,11 +288,11 @@ def test_value_that_breaks_both_rules_is_named_once() -> None:
         ConfigType.INT,
         default_value=5,
         validator=validators.at_least(5),
-        mv_validators={7: validators.in_list(["x"])},
+        mv_validators={7: validators.in_list(["9"])},
     )
     (violation,) = configs.violations("a", "3", metadata_version=7)
-    assert violation.rules == ("must be at least 5", "must be one of x")
-    assert str(violation) == "a=3: must be at least 5 and must be one of x"
+    assert violation.rules == ("must be at least 5", "must be one of 9")
+    assert str(violation) == "a=3: must be at least 5 and must be one of 9"
     assert str(configs.violations("a", "3", metadata_version=6)[0]) == "a=3: must be at least 5"
 
 

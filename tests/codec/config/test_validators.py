@@ -36,8 +36,14 @@ CASES = [
     Case(
         validators.in_list(["a", "B"]),
         rule="must be one of a, B",
-        accepted=["a", "B"],
-        rejected=["b", "", None, ("a",)],
+        accepted=["a", "B", ("a",)],
+        rejected=["b", "", None, ("a", "B")],
+    ),
+    Case(
+        validators.in_list(["01", "TRUE", "a, b"]),
+        rule='must be one of 01, TRUE, "a, b"',
+        accepted=[1, 1.0, True, "01", ("a", "b")],
+        rejected=[0, False, "1", "true", ("b", "a"), ("a",)],
     ),
     Case(
         validators.in_list(["Up"], ignore_case=True),

@@ -75,8 +75,8 @@ def build_misconfigured_cluster(**levels: int) -> FeatureContext:
 def test_c5_invalid_configs_are_listed_with_owner_and_remedy() -> None:
     report = build_audited_report(build_misconfigured_cluster())
     unregister = "kafka-cluster unregister --id 1"
-    delete = "kafka-configs --alter --entity-type brokers --entity-name 7 --delete-config num.io.threads"
-    alter = "give it another value, or: kafka-configs --alter --entity-type"
+    # Broker 2 reports no static configs, so the value after a deletion is unknown, or is the invalid cluster-wide one.
+    alter = "give it another value: kafka-configs --alter --entity-type"
     rows = []
     for obstacle in report.obstacles:
         subject, _, _ = obstacle.found.reason.partition(": ")
@@ -85,17 +85,18 @@ def test_c5_invalid_configs_are_listed_with_owner_and_remedy() -> None:
         (1, Role.FENCED_BROKER, "broker 1, static num.io.threads=6",
          "change it in server.properties of broker 1 and restart the broker, or if it is gone: " + unregister),
         (None, None, "topic t, dynamic retention.ms=x",
-         f"{alter} topics --entity-name t --delete-config retention.ms"),
+         f"{alter} topics --entity-name t --add-config retention.ms=VALUE"),
         (None, None, "the default of all brokers, dynamic min.insync.replicas=1",
-         f"{alter} brokers --entity-default --delete-config min.insync.replicas"),
+         f"{alter} brokers --entity-default --add-config min.insync.replicas=VALUE"),
         (None, None, "the default of all brokers, dynamic num.io.threads=3",
-         f"{alter} brokers --entity-default --delete-config num.io.threads"),
+         f"{alter} brokers --entity-default --add-config num.io.threads=VALUE"),
         (2, Role.BROKER, "broker 2, dynamic num.io.threads=0",
-         f"{alter} brokers --entity-name 2 --delete-config num.io.threads"),
+         f"{alter} brokers --entity-name 2 --add-config num.io.threads=VALUE"),
         (VOTER_ID, None, "broker 3001, dynamic num.io.threads=5",
-         f"{alter} brokers --entity-name 3001 --delete-config num.io.threads"),
+         f"{alter} brokers --entity-name 3001 --add-config num.io.threads=VALUE"),
         (7, None, "broker 7, dynamic num.io.threads=4",
-         "start a broker with the id 7, as no such node is registered, then: " + delete),
+         ("start a broker with the id 7, as no such node is registered, then "
+         f"{alter} brokers --entity-name 7 --add-config num.io.threads=VALUE")),
     ]  # fmt: skip
 
 
@@ -114,9 +115,7 @@ def test_min_insync_replicas_must_be_changed_while_elr_is_finalized() -> None:
     # While eligible leader replicas are finalized, the cluster's min.insync.replicas cannot be deleted.
     report = build_audited_report(build_misconfigured_cluster(**{"eligible.leader.replicas": 1}))
     (remedy,) = [obstacle.remedy for obstacle in report.obstacles if "min.insync.replicas" in obstacle.found.reason]
-    assert (
-        remedy == "kafka-configs --alter --entity-type brokers --entity-default --add-config min.insync.replicas=VALUE"
-    )
+    assert remedy.endswith("--entity-type brokers --entity-default --add-config min.insync.replicas=VALUE")
 
 
 def test_json_lists_invalid_and_unaudited_configs() -> None:

@@ -37,7 +37,11 @@ from tests.support.plan_texts import unwrap
 from tests.support.upgrade.kafka_upgrade_runs import BLOCKED, ERROR, INCOMPLETE, PASSED, check, plan_as_json
 
 VIOLATION_COUNT = 4
-SECRET_RULE = 'CONSTRAINTS.append(Constraint("ssl.key.password", 31, at_least(8)))\n'
+SECRET_RULE = """
+from kafkaproto.config.validators import regex
+
+CONSTRAINTS.append(Constraint("ssl.key.password", 31, regex("x+")))
+"""
 SECRETS_NOTE = (
     "broker 1 did not report the values of ssl.key.password, which are sensitive: they are not audited for level"
 )
@@ -76,12 +80,12 @@ def test_report_lists_every_violation_with_its_remedy(directory: Path, constrain
         (
             default_violation,
             "must be at least 8",
-            "--entity-type brokers --entity-default --delete-config num.io.threads",
+            "--entity-type brokers --entity-default --add-config num.io.threads=VALUE",
         ),
-        (topic_violation, "must be at least 1000", "--entity-type topics --entity-name t --delete-config retention.ms"),
-        (f"broker 1, dynamic {PASSWORD_CONFIG}=[hidden]", f"--entity-name 1 --delete-config {PASSWORD_CONFIG}"),
+        (topic_violation, "must be at least 1000", "--entity-name t --add-config retention.ms=VALUE"),
+        (f"broker 1, dynamic {PASSWORD_CONFIG}=[hidden]", f"--entity-name 1 --add-config {PASSWORD_CONFIG}=VALUE"),
     ):
-        assert any(all(phrase in problem for phrase in phrases) for problem in problems), phrases
+        assert any(all(phrase.lower() in problem for phrase in phrases) for problem in problems), phrases
 
 
 def test_report_lists_unaudited_configs_and_shows_no_secret(directory, constraint_options):

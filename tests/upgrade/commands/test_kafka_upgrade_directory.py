@@ -137,8 +137,8 @@ def test_markdown_report_escapes_config_names_and_values(tmp_path):
     code, out, _ = check(root, "--config-validation", "on", "--format", "markdown")
     assert code == BLOCKED
     assert r"\[link\](x) !\[i\](y.png) \&amp; http\://z\n# title" in out
-    assert f'delete "{name}"'.replace("$", r"\$") in out
-    assert "--delete-config" not in out, "kafka-configs rejects such a name"
+    assert f'set "{name}"'.replace("$", r"\$") in out
+    assert "--add-config" not in out, "kafka-configs rejects such a name"
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 
 from kafkaproto.common.constants import UpgradeType
+from kafkaproto.config.validators import PatternTimeoutError
 from kafkaproto.kraft.controller_rules.behaviour import VANILLA, Behaviour
 from kafkaproto.kraft.controller_rules.features import FeatureContext, Update
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
@@ -28,6 +29,7 @@ from kafkaproto.protocol.releases import (
 from kafkaupgrade.checks.rules.conversion import converts_quorum
 from kafkaupgrade.checks.rules.min_isr import compare_min_isr
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.goal import GoalError
 from kafkaupgrade.facts.members import find_release
 from kafkaupgrade.facts.roles import Ranges
 from kafkaupgrade.facts.situation import Situation
@@ -82,9 +84,15 @@ def list_judged_updates(situation: Situation) -> Sequence[Update]:
 
 
 def validate_under_leader(situation: Situation, updates: Sequence[Update], leader_id: int | None) -> Report:
-    """Report what blocks the updates while this controller leads, and which nodes would not survive them."""
+    """Report what blocks the updates while this controller leads, and which nodes would not survive them.
+
+    Raises ``GoalError`` if a pattern of the goal's constraints takes too long.
+    """
     features, context = build_contexts(situation, leader_id)
-    return find_blockers(features, updates, context)
+    try:
+        return find_blockers(features, updates, context)
+    except PatternTimeoutError as error:
+        raise GoalError(f"--config-constraints: {error}") from None
 
 
 def build_contexts(situation: Situation, leader_id: int | None) -> tuple[FeatureContext, UpgradeContext]:
@@ -125,6 +133,7 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
         connection=situation.connection,
         topic_names=facts.topic_names,
         may_hold_only_copy=situation.may_hold_only_copy,
+        find_static_configs=partial(_find_static_configs, facts),
     )
     return features, context
 
@@ -174,6 +183,19 @@ def _is_running(facts: ClusterFacts, controller_id: int) -> bool | None:
     if controller is None or isinstance(controller.running, Unknown):
         return None
     return controller.running
+
+
+def _find_static_configs(facts: ClusterFacts, node_id: int) -> Mapping[str, str | None] | None:
+    """Return a node's static configs, if they are known. A value that its next start would change counts as unknown."""
+    config = facts.get_static_config(node_id)
+    if isinstance(config.current, Unknown):
+        return None
+    next_values = config.current if isinstance(config.next, Unknown) else config.next
+    values = {}
+    for name in {*config.current, *next_values}:
+        value = config.current.get(name)
+        values[name] = value if isinstance(value, str) and value == next_values.get(name) else None
+    return values
 
 
 def _find_silent_voters(situation: Situation, leader_id: int | None) -> frozenset[int]:

@@ -3,18 +3,20 @@
 The audit covers the static configs that brokers registered, whether they are fenced or not, and all dynamic configs,
 even overridden ones. A constraint also applies to the synonyms of its config, and to the values that topics inherit.
 
-The audit also lists the brokers and values that were not reported, and so could not be checked.
+The audit also lists what it could not check: the brokers and values that were not reported, and the rules that have no
+meaning for the type of their config.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Iterator, Sequence
 from functools import cache
-from typing import NamedTuple
+from typing import NamedTuple, TypeAlias
 
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.config.definitions import Violation
 from kafkaproto.config.effective import find_synonym_violations
+from kafkaproto.config.meaningless_rules import MeaninglessRule, find_meaningless_rules
 from kafkaproto.kraft.controller_rules.configs.findings import Finding
 from kafkaproto.kraft.controller_rules.configs.inheritance import audit_inherited, audit_overrides
 from kafkaproto.kraft.controller_rules.configs.rules import ConfigRules
@@ -78,21 +80,24 @@ class ReplacedValues(NamedTuple):
         return {"nodeId": None, "names": list(self.names), "reason": self.reason}
 
 
+NotAudited: TypeAlias = Omission | ReplacedValues | MeaninglessRule
+
+
 class Audit(NamedTuple):
     """The violations that block a metadata.version change, and what could not be checked."""
 
     findings: tuple[Finding, ...]
-    omissions: tuple[Omission | ReplacedValues, ...]
+    omissions: tuple[NotAudited, ...]
 
 
 def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[str] | None = None) -> Audit:
     """Check every config against the rules for metadata.version ``level``.
 
     The findings list static configs first, in the order of the broker ids, then dynamic configs, and then the values
-    that topics inherit. ``topic_names`` replaces the topics of the image.
+    that topics inherit. ``topic_names`` replaces the topics of the image. Raises ``PatternTimeoutError``.
     """
     findings: list[Finding] = []
-    omissions: list[Omission | ReplacedValues] = []
+    omissions: list[NotAudited] = []
 
     # Cached, because most brokers have the same value for most configs.
     @cache
@@ -108,6 +113,8 @@ def audit(image: Image, rules: ConfigRules, level: int, topic_names: Collection[
     findings += _audit_dynamic_configs(image, rules, level, find_violations)
     if replaced_names := _list_replaced_names(image, rules, level):
         omissions.append(ReplacedValues(level, replaced_names))
+    omissions += find_meaningless_rules("broker", rules.broker, level)
+    omissions += find_meaningless_rules("topic", rules.topic, level)
 
     if topic_names is None:
         topic_names = [topic.name for topic in image.topics.all()]
