@@ -110,8 +110,7 @@ class Decommissioner(RegistrationReader):
             raise GuardError("its registration changed during the checks, so it may be running")
 
         new = open_registration(old, _collect_cluster_features(leader_versions, state, quorum))
-        can_unregister = ApiKey.UNREGISTER_CONTROLLER in leader_versions.apis
-        api, record = await self._replace_registration(old, new, state, can_unregister=can_unregister, dry_run=dry_run)
+        api, record = await self._replace_registration(old, new, state, leader_versions, dry_run=dry_run)
         return Decommission(
             checks=tuple(guards.passed),
             api=api,
@@ -125,17 +124,19 @@ class Decommissioner(RegistrationReader):
         old: RegisterControllerRecord,
         new: RegisterControllerRecord,
         state: Registrations,
+        leader_versions: NodeApiVersions,
         *,
-        can_unregister: bool,
         dry_run: bool,
     ) -> tuple[str | None, RegisterControllerRecord | None]:
         """Make the change, and return the name of the API that made it and the resulting registration.
 
         The name is ``None`` if no change was needed, and the registration is ``None`` if it was deleted.
 
-        UnregisterController is tried first if the leader advertises it. ControllerRegistration is the fallback.
+        UnregisterController is tried first if the leader advertises it. ControllerRegistration is the fallback. It
+        also replaces a marked registration whose ranges would block the leader's release without the patch.
         """
         target = old.controller_id
+        can_unregister = ApiKey.UNREGISTER_CONTROLLER in leader_versions.apis
         if _get_max_levels(new) == _get_max_levels(old):
             # An earlier run has already replaced the registration.
             return None, old
@@ -148,10 +149,9 @@ class Decommissioner(RegistrationReader):
             is_deleted_or_marked = stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored)
             if not is_deleted_or_marked:
                 raise ClientError(_STILL_RUNNING_REASON)
-            if stored == old:
-                # The registration was already marked, so the request changed nothing.
-                return None, stored
-            return "UnregisterController", stored
+            if stored is None or _admits_levels(stored, leader_versions):
+                # If the registration was already marked, the request has changed nothing.
+                return (None if stored == old else "UnregisterController"), stored
 
         await self.request(_build_registration_request(new), ControllerRegistrationResponse)
         stored = await self._read_back(target, state)
@@ -200,6 +200,12 @@ def _collect_cluster_features(leader_versions: NodeApiVersions, state: Registrat
 
 def _get_max_levels(record: RegisterControllerRecord) -> Mapping[str, int]:
     return {feature.name: feature.max_supported_version for feature in record.features}
+
+
+def _admits_levels(record: RegisterControllerRecord, versions: NodeApiVersions) -> bool:
+    """Return whether the registration supports the highest level that a node has of each feature."""
+    max_levels = _get_max_levels(record)
+    return all(max_levels.get(name, 0) >= highest for name, (_, highest) in versions.supported_features.items())
 
 
 def _build_registration_request(record: RegisterControllerRecord) -> ControllerRegistrationRequest:

@@ -3,6 +3,8 @@
 A *vanilla* node is stock Kafka, which deletes the controller's registration from metadata.version 33 on. A *patched*
 node simulates a fork with the decommission patch. It works from metadata.version 15 on, by keeping the registration and
 marking it as decommissioned. A *guard* is a check that rejects the retirement of a voter.
+
+Stock Kafka has no guard up to 4.4. A vanilla node with the guard ``live`` simulates Kafka's trunk (KAFKA-20865).
 """
 
 from __future__ import annotations
@@ -11,11 +13,15 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from kafkaproto.common.command_options import OptionError
+from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL, CONTROLLER_UNREGISTRATION_LEVEL
-from kafkaproto.protocol.releases import ReleaseFacts
+from kafkaproto.protocol.releases import ReleaseFacts, is_since
 
 ENCODINGS = ("A+G", "A")
 GUARDS = ("static", "live")
+"""All guards. A patched node has them by default."""
+STOCK_GUARDS = frozenset({"live"})
+"""The guards that a vanilla node can have. It has none by default."""
 
 _DEFAULT_ENCODING = "A+G"
 
@@ -32,16 +38,14 @@ class Behaviour(NamedTuple):
     escalate: bool = False
     """Whether a registration is deleted instead of marked, from metadata.version 33 on."""
 
-    def enforces(self, guard: str) -> bool:
-        """Return whether a guard applies.
+    @property
+    def follows_trunk(self) -> bool:
+        """Whether the node treats voters as Kafka's trunk does.
 
-        Stock Kafka has no guard up to 4.4, so a vanilla node ignores the default guards, which include ``static``.
-        Selecting ``live`` alone rejects voters, as later releases will (KAFKA-20865). Their order of checks is not
-        measured.
+        Trunk rejects a voter before it checks the metadata.version and the registration. It also rejects feature
+        updates while a voter has no registration.
         """
-        if not self.patched and "static" in self.guards:
-            return False
-        return guard in self.guards
+        return not self.patched and "live" in self.guards
 
     def deletes(self, metadata_version: int) -> bool:
         """Return whether a retired registration is deleted at this level, instead of marked."""
@@ -52,7 +56,7 @@ class Behaviour(NamedTuple):
         return CONTROLLER_REGISTRATION_LEVEL if self.patched else CONTROLLER_UNREGISTRATION_LEVEL
 
 
-VANILLA = Behaviour(patched=False)
+VANILLA = Behaviour(patched=False, guards=frozenset())
 
 
 def behaviour_of(facts: ReleaseFacts, options: Mapping[str, Any]) -> Behaviour:
@@ -60,30 +64,34 @@ def behaviour_of(facts: ReleaseFacts, options: Mapping[str, Any]) -> Behaviour:
     name = options["behaviour"]
     encoding = options["encoding"]
     escalate = options["escalate"]
-    guards = _parse_guards(options["guards"])
+    guards = None if options["guards"] is None else _parse_guards(options["guards"])
     if encoding not in (None, *ENCODINGS):
         raise OptionError(f"--encoding {encoding}: must be A+G or A")
 
+    has_stock_api = is_since(facts.release, UNREGISTERS_CONTROLLERS)
     if name == "vanilla":
-        changes_encoding = encoding not in (None, _DEFAULT_ENCODING)
-        needs_patch = changes_encoding or guards == {"static"} or escalate is not None
-        if needs_patch:
-            raise OptionError("--encoding, --escalate and --guards static need a patched node; this one is vanilla")
-        return VANILLA._replace(guards=guards)
+        if encoding not in (None, _DEFAULT_ENCODING) or escalate is not None:
+            raise OptionError("--encoding and --escalate need a patched node; this one is vanilla")
+        guards = guards or frozenset()
+        if patch_guards := sorted(guards - STOCK_GUARDS):
+            raise OptionError(f"--guards {','.join(patch_guards)} needs a patched node; this one is vanilla")
+        # A node of an earlier release has no API to guard. It keeps the option for a restart with a later one.
+        return VANILLA._replace(guards=guards) if has_stock_api else VANILLA
     if name != "patched":
         raise OptionError(f"--behaviour {name}: must be patched or vanilla")
 
-    can_delete = facts.latest_production_metadata_version.level >= CONTROLLER_UNREGISTRATION_LEVEL
     if escalate is None:
-        escalate = can_delete
-    elif escalate and not can_delete:
-        raise OptionError(f"--escalate: release {facts.release} can't delete a registration; that came with 4.4")
+        escalate = has_stock_api
+    elif escalate and not has_stock_api:
+        raise OptionError(
+            f"--escalate: release {facts.release} can't delete a registration; that came with {UNREGISTERS_CONTROLLERS}"
+        )
+    if guards is None:
+        guards = frozenset(GUARDS)
     return Behaviour(patched=True, encoding=encoding or _DEFAULT_ENCODING, guards=guards, escalate=escalate)
 
 
-def _parse_guards(guards: str | Iterable[str] | None) -> frozenset[str]:
-    if guards is None:
-        return frozenset(GUARDS)
+def _parse_guards(guards: str | Iterable[str]) -> frozenset[str]:
     if isinstance(guards, str):
         names = [name.strip() for name in guards.split(",")]
     else:
@@ -92,5 +100,5 @@ def _parse_guards(guards: str | Iterable[str] | None) -> frozenset[str]:
         return frozenset()
     for name in names:
         if name not in GUARDS:
-            raise OptionError(f"--guards {','.join(names)}: must be static, live, both, or none alone")
+            raise OptionError(f"--guards {','.join(names)}: must be a list of {' and '.join(GUARDS)}, or none alone")
     return frozenset(names)

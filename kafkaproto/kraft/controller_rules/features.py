@@ -7,7 +7,7 @@ names the first reason, and a report names all. The checks for each feature are:
 2. The active controller supports the level.
 3. Every registered broker supports it, fenced or not.
 4. From metadata.version 15 on, every other registered controller supports it, and every id in the active controller's
-   ``controller.quorum.voters`` is registered.
+   ``controller.quorum.voters`` is registered. On Kafka's trunk, every voter of a dynamic quorum is registered too.
 5. The direction of the change matches the upgrade type.
 6. metadata.version: no metadata is lost, and before 4.0 no ZooKeeper migration is in progress. kraft.version, from 4.1
    on: it is not lowered, and each voter has reported its support to the leader. Any other feature, from 4.0 on: it is
@@ -59,6 +59,8 @@ class Cause(StrEnum):
     """Another controller does not support the level."""
     NOT_REGISTERED = "not-registered"
     """A static voter has not registered, so its supported levels are unknown."""
+    UNREGISTERED_VOTER = "unregistered-voter"
+    """The same for a voter of a dynamic quorum, which only Kafka's trunk requires to register."""
     DIRECTION = "direction"
     """An upgrade would lower the level, or a downgrade would raise it."""
     WAY_BACK = "way-back"
@@ -107,6 +109,8 @@ class FeatureContext:
     """The release whose rules apply, if not that of ``facts``."""
     advertised: Mapping[int, Mapping[str, tuple[int, int]]] = field(default_factory=dict)
     """Ranges from the ApiVersions responses of controllers. They take precedence over registrations."""
+    required_voters: frozenset[int] = frozenset()
+    """The voters that must have a registration, besides ``static_voters``."""
 
     def is_since(self, release: str) -> bool:
         """Return whether the rules of that release, or of a later one, apply."""
@@ -198,6 +202,7 @@ _REASONS: Mapping[Cause, str] = {
     Cause.CONTROLLER: "controller {node} {support}",
     Cause.NOT_REGISTERED: "controller {node} is in controller.quorum.voters and has not registered, so its supported "
     "levels are unknown",
+    Cause.UNREGISTERED_VOTER: "voter {node} has not registered, so its supported levels are unknown",
     Cause.DIRECTION: "it is at level {current}, so this would be {direction}",
     Cause.WAY_BACK: "it cannot be downgraded from level {current}{loss_warning}",
     Cause.UNKNOWN_FEATURE: "the active controller {node} knows no such feature",
@@ -294,6 +299,8 @@ def _iter_node_ranges(context: FeatureContext) -> Iterator[_NodeRanges]:
     for voter_id in sorted(context.static_voters):
         if voter_id not in covered_ids:
             yield _NodeRanges(Cause.NOT_REGISTERED, voter_id, ranges=None)
+    for voter_id in sorted(context.required_voters.difference(covered_ids, context.static_voters)):
+        yield _NodeRanges(Cause.UNREGISTERED_VOTER, voter_id, ranges=None)
 
 
 def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]:

@@ -199,6 +199,10 @@ def _advise_on_rejection(
             text += "; it is decommissioned"
         return Advice.of(text, action=Action.START_OR_UNLIST)
 
+    if rejection.cause is Cause.UNREGISTERED_VOTER:
+        remove_command = remedies.remove_voter(features.image.quorum, node_id, context.connection)
+        return Advice.of("start it, so that it registers, or if it is gone", remove_command)
+
     return _advise_on_registered_controller(features, node_id, role, context)
 
 

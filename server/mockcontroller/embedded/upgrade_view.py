@@ -101,6 +101,8 @@ class UpgradeView:
             caught_up=is_running and node_id not in self._lagging_ids,
             has_reported_kraft_version=node_id not in self._unreported_voter_ids,
             patched=self._patched,
+            # A mock node keeps its behaviour when it starts with another release.
+            keeps_patch=True,
         )
         if node_id not in self._release_and_patch_by_node:
             return controller

@@ -18,6 +18,8 @@ Errors, in this order:
    ``controller.quorum.voters``.
 7. With the guard ``live``: INVALID_REQUEST (42) if the id is that of a live voter. Uncommitted changes count.
 
+A vanilla node makes check 7 before check 4, as Kafka's trunk does (KAFKA-20865).
+
 A successful response has an empty error message. At metadata.version 33 or above, vanilla nodes and patched nodes with
 ``escalate`` delete the registration with an UnregisterControllerRecord. Otherwise the registration is rewritten with
 the decommission marker, unless it already has the marker.
@@ -77,6 +79,9 @@ def _check_removal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str]
     if controller_id == node.config.node_id:
         return ErrorCode.INVALID_REQUEST, f"controller {controller_id} is the active one, and can't {verb} itself"
 
+    if behaviour.follows_trunk and (rejection := _check_live_voter(node, controller_id)):
+        return rejection
+
     level = _get_metadata_version(node)
     lowest_level = behaviour.lowest_metadata_version()
     if level < lowest_level:
@@ -92,16 +97,21 @@ def _check_removal(node: NodeState, controller_id: int) -> tuple[ErrorCode, str]
             )
         return ErrorCode.CONTROLLER_ID_NOT_REGISTERED, message
 
-    if is_static_voter and behaviour.enforces("static"):
+    if is_static_voter and "static" in behaviour.guards:
         message = (
             f"controller {controller_id} is in controller.quorum.voters of the active controller; stop the node, "
             "remove the id from controller.quorum.voters on every node, then retry"
         )
         return ErrorCode.INVALID_REQUEST, message
-    if behaviour.enforces("live") and any(voter.voter_id == controller_id for voter in node.live_voters()):
-        remedy = _describe_voter_removal(node, controller_id)
-        return ErrorCode.INVALID_REQUEST, f"controller {controller_id} is a voter of the quorum; {remedy}"
-    return None
+    return _check_live_voter(node, controller_id) if "live" in behaviour.guards else None
+
+
+def _check_live_voter(node: NodeState, controller_id: int) -> tuple[ErrorCode, str] | None:
+    """Return the error of the guard ``live`` if the controller is a voter."""
+    if all(voter.voter_id != controller_id for voter in node.live_voters()):
+        return None
+    remedy = _describe_voter_removal(node, controller_id)
+    return ErrorCode.INVALID_REQUEST, f"controller {controller_id} is a voter of the quorum; {remedy}"
 
 
 def _describe_voter_removal(node: NodeState, controller_id: int) -> str:

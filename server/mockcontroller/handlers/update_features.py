@@ -116,14 +116,16 @@ def _check_updates(
 
 def build_feature_context(node: NodeState) -> FeatureContext:
     """Collect the parts of the node's current state that feature validation needs."""
+    behaviour = node.config.behaviour
     silent_voters = frozenset(voter.voter_id for voter in node.live_voters() if not _has_reported(node, voter))
     return FeatureContext(
         image=node.pending,
         facts=node.facts,
         node_id=node.node_id,
         static_voters=node.config.static_voters,
-        patched=node.config.behaviour.patched,
+        patched=behaviour.patched,
         silent_voters=silent_voters,
+        required_voters=frozenset(voter.voter_id for voter in node.live_voters() if behaviour.follows_trunk),
     )
 
 

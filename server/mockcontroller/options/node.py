@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour, behaviour_of
+from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.protocol.addresses import Address, parse_voter
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (
@@ -41,9 +42,6 @@ STRING_MAX_BYTES = 32_767
 
 _PATCH_RELEASE = re.compile(r"^(\d+\.\d+)\.\d+$")
 """A release such as 3.9.1. The group is its minor release."""
-
-FIRST_RELEASE_WITH_UPSTREAM_KEY_94 = "4.4"
-"""The first release with UnregisterController (API key 94). Earlier ones get its messages from an overlay."""
 
 
 class StaleRegistration(NamedTuple):
@@ -138,7 +136,7 @@ class NodeConfig(NamedTuple):
     def overlays(self) -> tuple[str, ...]:
         """The bundled overlays, by name, that define messages which the node's release does not have."""
         overlays = []
-        if self.behaviour.patched and not is_since(self.release, FIRST_RELEASE_WITH_UPSTREAM_KEY_94):
+        if self.behaviour.patched and not is_since(self.release, UNREGISTERS_CONTROLLERS):
             overlays.append("decommission")
         if self.configs.static_configs:
             overlays.append("static-configs")

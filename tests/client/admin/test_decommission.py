@@ -160,3 +160,12 @@ def test_failed_read_back_is_an_unknown_outcome():
         mock.fault("Fetch", skip=3, error="CLUSTER_AUTHORIZATION_FAILED")
         with pytest.raises(OutcomeUnknownError, match="read the registration back"):
             admin.decommission_controller(STALE_ID, reregister=True)
+
+
+def test_mark_with_ranges_that_would_block_without_the_patch_is_replaced():
+    with running(**VANILLA_OPTIONS | {"behaviour": "patched", "encoding": "A"}) as mock:
+        result = reregister(mock)
+        maxima = {feature.name: feature.max_supported_version for feature in mock.registrations[STALE_ID].features}
+
+    assert "Written with ControllerRegistration" in result.out
+    assert (maxima["metadata.version"], maxima[DECOMMISSION_MARKER]) == (MAX_FEATURE_LEVEL, 1)

@@ -18,6 +18,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.quorum.voter_changes import voters_batch
 from mockcontroller.state.committer import HeldCommitter
 from tests.support.mocks.controller_harness import MV_3_7, MV_4_4, STALE_4_0, STALE_ID, running_controller
+from tests.support.mocks.feature_requests import build_feature_update, send_feature_update
 
 MV_4_2 = 29
 LEADER_ID = 3000
@@ -186,3 +187,49 @@ async def test_d11_voter_list_is_reported_before_the_voter_set():
 
     assert "controller.quorum.voters" in message
     assert "remove-controller" not in message
+
+
+TRUNK = {"behaviour": "vanilla", "guards": "live"}
+STOCK = {"behaviour": "vanilla"}
+
+
+@pytest.mark.parametrize("quorum", ["static", "dynamic"])
+@pytest.mark.parametrize(
+    ("options", "trunk_error", "stock_error"),
+    [
+        pytest.param({"voters": [LEADER_ID, STALE_ID]}, 42, 136, id="voter without a registration"),
+        pytest.param({"voters": [LEADER_ID, STALE_ID], "register": [STALE_4_0]}, 42, 0, id="registered voter"),
+        pytest.param({"voters": [LEADER_ID, STALE_ID], "metadata_version": MV_4_2}, 42, 35, id="voter before level"),
+        pytest.param({"metadata_version": MV_4_2}, 35, 35, id="level before registration"),
+        pytest.param({}, 136, 136, id="no registration"),
+        pytest.param({"register": [STALE_4_0]}, 0, 0, id="stale registration"),
+    ],
+)
+async def test_vanilla_node_with_the_live_guard_checks_in_the_order_of_trunk(quorum, options, trunk_error, stock_error):
+    for build, expected_error in ((TRUNK, trunk_error), (STOCK, stock_error)):
+        async with running_controller(options | build, quorum=quorum) as peer:
+            assert await peer.unregister_controller(STALE_ID) == expected_error
+
+            peer.controller.resign(OTHER_VOTER_ID)
+            assert await peer.unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
+
+
+@pytest.mark.parametrize(
+    ("options", "expected_error"),
+    [
+        pytest.param(TRUNK, ErrorCode.INVALID_UPDATE_VERSION, id="trunk"),
+        pytest.param(TRUNK | {"register": [f"{STALE_ID}=4.4"]}, ErrorCode.NONE, id="trunk with a registration"),
+        pytest.param(TRUNK | {"metadata_version": MV_3_7 - 1}, ErrorCode.NONE, id="trunk before registrations"),
+        pytest.param(STOCK, ErrorCode.NONE, id="stock"),
+        pytest.param({}, ErrorCode.NONE, id="default"),
+    ],
+)
+async def test_only_trunk_rejects_feature_updates_while_a_dynamic_voter_is_unregistered(options, expected_error):
+    update = build_feature_update(("metadata.version", MV_4_4), dry_run=True)
+    async with running_controller({"metadata_version": MV_4_2} | options, voters=[LEADER_ID, STALE_ID]) as peer:
+        response = await send_feature_update(peer, update)
+
+    assert response.error_code == expected_error
+    if expected_error:
+        assert f"voter {STALE_ID} has not registered" in response.error_message
+        assert f"remove-controller --controller-id {STALE_ID}" in response.error_message

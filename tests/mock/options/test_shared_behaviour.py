@@ -48,3 +48,38 @@ def test_vanilla_nodes_reject_an_option_of_the_patch_as_a_single_node_does():
 def test_only_a_quorum_without_guards_unregisters_a_voter(make_mock_cluster, options, exit_code):
     cluster = make_mock_cluster(nodes="1=4.4,2=4.4,3=4.4", **options)
     assert kafka_cluster.main(["unregister-controller", "-C", cluster.bootstrap, "--id", "3"]) == exit_code
+
+
+def list_guards(options):
+    return [sorted(node.behaviour.guards) for node in Plan.of(options).nodes]
+
+
+@pytest.mark.parametrize(
+    ("options", "guards"),
+    [
+        ({}, [["live", "static"]]),
+        ({"behaviour": "vanilla"}, [[]]),
+        ({"behaviour": "vanilla", "guards": "none"}, [[]]),
+        ({"behaviour": "vanilla", "guards": "live"}, [["live"]]),
+        ({"nodes": "1=4.4,2=4.4/vanilla", "guards": "static,live"}, [["live", "static"], []]),
+        ({"nodes": "1=4.4,2=4.4/vanilla,3=4.4/vanilla/guards=live", "guards": "live"}, [["live"], [], ["live"]]),
+        ({"nodes": "1=4.4,2=4.4/patched", "behaviour": "vanilla"}, [[], ["live", "static"]]),
+        ({"nodes": "1=4.4,2=4.3", "behaviour": "vanilla", "guards": "live"}, [["live"], []]),
+    ],
+)
+def test_a_node_has_the_guards_that_are_named_or_those_of_its_behaviour(options, guards):
+    assert list_guards(options) == guards
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"behaviour": "vanilla", "guards": "static"},
+        {"behaviour": "vanilla", "guards": "static,live"},
+        {"behaviour": "vanilla", "guards": ["live", "static"], "nodes": "1=4.4,2=4.4"},
+        {"nodes": "1=4.4,2=4.4/vanilla/guards=static+live"},
+    ],
+)
+def test_the_static_guard_is_an_option_error_on_a_vanilla_node(options):
+    with pytest.raises(OptionError, match="--guards static needs a patched node"):
+        Plan.of(options)

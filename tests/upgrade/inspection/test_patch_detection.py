@@ -7,9 +7,10 @@ The patch adds UnregisterController (API key 94) to older releases. Stock Kafka 
 import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
+from kafkaupgrade.facts.members import find_release_ranges
 from kafkaupgrade.inspection.patch_detection import add_patch_state
 from tests.support.client.scripted_cluster import LEADER_ID
-from tests.support.upgrade.clusters import build_cluster
+from tests.support.upgrade.clusters import build_cluster, change_controller
 from tests.support.upgrade.descriptions import build_probe
 
 
@@ -37,10 +38,20 @@ def test_api_does_not_prove_the_patch_if_stock_kafka_may_have_it(release):
     probe = build_probe(release, apis=[ApiKey.UNREGISTER_CONTROLLER])
     facts = add_patch_state(build_cluster(), declared=None, probes={LEADER_ID: probe})
     assert not facts.controllers[LEADER_ID].patched
-    assert "pass --behaviour patched" in facts.assumptions[0]
+    assert "without the decommission patch" in facts.assumptions[0]
 
 
 def test_declared_behaviour_overrides_the_detection():
     facts = add_patch_state(build_cluster(), declared=True, probes={LEADER_ID: build_probe(apis=[])})
     assert facts.controllers[LEADER_ID].patched
     assert "as --behaviour says" in facts.assumptions[0]
+
+
+@pytest.mark.parametrize("declared", [None, True])
+def test_controller_of_4_4_beside_a_patched_leader_has_the_patch_only_if_declared(declared):
+    facts = change_controller(build_cluster("4.0"), 2, ranges=find_release_ranges("4.4"))
+    probes = {LEADER_ID: build_probe("4.0", apis=[ApiKey.UNREGISTER_CONTROLLER])}
+
+    controllers = add_patch_state(facts, declared, probes).controllers
+
+    assert (controllers[LEADER_ID].patched, controllers[2].patched) == (True, bool(declared))

@@ -101,7 +101,8 @@ def add_supplementary_options(parser: argparse._ActionsContainer) -> None:
     parser.add_argument(
         "--behaviour",
         choices=("patched", "vanilla"),
-        help="whether the controllers have the decommission patch; default: vanilla, unless they show that they do",
+        help="whether the controllers have the decommission patch, both now and with the target; the fork has none "
+        "from 4.4 on; default: patched before 4.4 if they show that they have it, and otherwise vanilla",
     )
 
 

@@ -7,8 +7,10 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
+from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.facts.service import Coordinators, ListenerAttempt, Volume
 from kafkaupgrade.facts.unknown import Unknown
 
@@ -36,6 +38,8 @@ class Controller:
     """Whether its registration is marked as belonging to a controller that has been retired."""
     patched: bool = False
     """Whether it skips decommissioned registrations when it leads."""
+    keeps_patch: bool = False
+    """Whether it is known to have the patch with any release. Otherwise it has none from 4.4 on, like the fork."""
     new_directory_id: uuid.UUID | None = None
     """The id of its directory, if that differs from the id in the voter set. Such a controller does not vote."""
     has_reported_kraft_version: bool = True
@@ -54,6 +58,11 @@ class Controller:
     """A metadata.version that it has been shown to support, which matters if its ranges are unknown."""
     address: Address | None = None
     """The address at which it responded."""
+
+    def has_patch_with(self, release: str | Unknown) -> bool:
+        """Return whether it has the decommission patch when it runs this release."""
+        is_dropped = isinstance(release, str) and is_since(release, UNREGISTERS_CONTROLLERS)
+        return self.patched and (self.keeps_patch or not is_dropped)
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)

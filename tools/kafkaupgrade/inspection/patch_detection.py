@@ -10,6 +10,7 @@ from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTRO
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import infer_release, is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.members import find_release
 
 _FORK = "The controllers have the decommission patch"
 _STOCK = "The nodes run stock Apache Kafka"
@@ -19,7 +20,7 @@ def add_patch_state(facts: ClusterFacts, declared: bool | None, probes: Mapping[
     """Add whether each controller has the patch, and the assumption that the report states about it.
 
     ``declared`` is the value of ``--behaviour``, which overrides detection. A controller whose state cannot be detected
-    is assumed to be like the leader.
+    is assumed to be like the leader, unless the fork has no patch for its release.
     """
     detected: dict[int, bool | None] = {}
     if declared is None:
@@ -33,7 +34,8 @@ def add_patch_state(facts: ClusterFacts, declared: bool | None, probes: Mapping[
         has_patch = detected.get(node_id)
         if has_patch is None:
             has_patch = bool(leader_has_patch)
-        controllers.append(replace(controller, patched=has_patch))
+        controller = replace(controller, patched=has_patch, keeps_patch=declared is True)
+        controllers.append(replace(controller, patched=controller.has_patch_with(find_release(controller.ranges))))
 
     assumption = _describe_assumption(leader_has_patch, is_declared=declared is not None)
     return replace(facts.with_controllers(*controllers), assumptions=(assumption, *facts.assumptions))
@@ -51,11 +53,12 @@ def _detect_patch(probe: Probe) -> bool | None:
 
 
 def _describe_assumption(patched: bool | None, *, is_declared: bool) -> str:
+    if is_declared and patched:
+        return f"{_FORK} and keep it, as --behaviour says. The fork's own {UNREGISTERS_CONTROLLERS} does not have it."
     if is_declared:
-        statement = _FORK if patched else _STOCK
-        return f"{statement}, as --behaviour says."
+        return f"{_STOCK}, as --behaviour says."
     if patched is None:
-        return f"{_STOCK}. For the fork, pass --behaviour patched."
+        return f"{_STOCK}, or another build without the decommission patch."
     if patched:
-        return f"{_FORK}, and keep it: the active controller has API key 94."
+        return f"{_FORK} until they run {UNREGISTERS_CONTROLLERS}: the active controller has API key 94."
     return f"{_STOCK}: the active controller does not have API key 94."

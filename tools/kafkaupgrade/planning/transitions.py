@@ -96,6 +96,7 @@ def _start_controller(
         registered=registered_ranges,
         endpoints=_list_endpoints(config) or controller.endpoints,
         decommissioned=False,
+        patched=controller.has_patch_with(release),
         running=True,
         caught_up=True,
         has_reported_kraft_version=True,
