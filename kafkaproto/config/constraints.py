@@ -169,12 +169,13 @@ EXAMPLES = Constraints(
 """Example constraints, each with its source. The defaults of Kafka 4.4 satisfy all of them at every level."""
 
 
-def load_constraints(path: str | PathLike[str]) -> Constraints:
+def load_constraints(path: str | PathLike[str], *, warn: Callable[[str], object] | None = None) -> Constraints:
     """Load constraints from a file: Python if its name ends in ``.py``, otherwise TOML.
 
     `BUILTIN` selects the bundled constraints, unless a file has that name. Raises ``OSError``, or ``ConfigError`` for
-    an empty file, an invalid key, an undefined config, or two constraints on one config at the same level. Logs a
-    warning for each rule that has no meaning for the type of its config.
+    an empty file, an invalid key, an undefined config, or two constraints on one config at the same level.
+
+    ``warn`` receives a line for each rule that has no meaning for the type of its config. By default, that is logged.
     """
     if path == BUILTIN and not Path(path).is_file():
         from kafkaproto.config.release_constraints import build_release_constraints
@@ -190,7 +191,7 @@ def load_constraints(path: str | PathLike[str]) -> Constraints:
     configs_by_resource = {"broker": constraints.broker(broker_configs()), "topic": constraints.topic(topic_configs())}
     for resource, configs in configs_by_resource.items():
         for rule in find_meaningless_rules(resource, configs):
-            _log.warning("%s: %s", path, rule.text)
+            (warn or _log.warning)(f"{path}: {rule.text}")
     return constraints
 
 

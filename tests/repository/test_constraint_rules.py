@@ -153,21 +153,21 @@ def test_alter_configs_rejects_exactly_the_invalid_values(trial):
     assert codes == {name: ErrorCode.INVALID_CONFIG if name in trial.invalid else ErrorCode.NONE for name in codes}
 
 
-def test_format_rejects_exactly_the_invalid_values(trial, tmp_path, caplog):
+def test_format_rejects_exactly_the_invalid_values(trial, tmp_path):
     node = Node(tmp_path)
     node.write(**trial.values)
 
     code, _, err = run_storage_tool(*node.format_arguments("--standalone", "--config-constraints", trial.file))
 
     assert (code, list_named_configs(err)) == (int(bool(trial.invalid)), trial.invalid)
-    assert set(list_unchecked_configs(caplog.messages)) == trial.unchecked
+    assert set(list_unchecked_configs(re.findall("kafka-storage: warning: .*", err))) == trial.unchecked
 
 
 def test_audit_and_check_name_exactly_the_invalid_values_and_the_unchecked_rules(trial, tmp_path, caplog):
     data_dir = tmp_path / "data"
     with running(config_constraints=trial.file, metadata_version="4.3", data_dir=data_dir) as mock:
         assert alter(mock, BROKER, ALL_BROKERS, *list_changes(trial.values)) == ErrorCode.NONE
-        code, out, _ = check(data_dir, "--config-constraints", trial.file, "--format", "json", version=VERSION)
+        code, out, err = check(data_dir, "--config-constraints", trial.file, "--format", "json", version=VERSION)
         caplog.clear()
         error_code, message = upgrade(mock, LEVEL)
 
@@ -176,6 +176,7 @@ def test_audit_and_check_name_exactly_the_invalid_values_and_the_unchecked_rules
     assert set(list_unchecked_configs(caplog.messages)) == trial.unchecked
 
     report = json.loads(out)
+    assert set(list_unchecked_configs(re.findall("kafka-upgrade: warning: .*", err))) == trial.unchecked
     assert code == (BLOCKED if trial.invalid else INCOMPLETE if trial.unchecked else PASSED)
     assert {obstacle["config"]["name"] for obstacle in report["obstacles"]} == trial.invalid
     assert {name for entry in report["notAudited"] for name in entry["names"]} == trial.unchecked

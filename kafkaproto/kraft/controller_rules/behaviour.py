@@ -1,7 +1,7 @@
 """How a node retires controllers (UnregisterController, API key 94).
 
 A *vanilla* node is stock Kafka, which deletes the controller's registration from metadata.version 33 on. A *patched*
-node simulates a fork with the decommission patch. It works from metadata.version 15 on, by keeping the registration and
+node has the decommission patch (KAFKA-20295). That works from metadata.version 15 on, by keeping the registration and
 marking it as decommissioned. A *guard* is a check that rejects the retirement of a voter.
 
 Stock Kafka has no guard up to 4.4. A vanilla node with the guard ``live`` simulates Kafka's trunk (KAFKA-20865).

@@ -109,8 +109,8 @@ class FeatureContext:
     """The release whose rules apply, if not that of ``facts``."""
     advertised: Mapping[int, Mapping[str, tuple[int, int]]] = field(default_factory=dict)
     """Ranges from the ApiVersions responses of controllers. They take precedence over registrations."""
-    required_voters: frozenset[int] = frozenset()
-    """The voters that must have a registration, besides ``static_voters``."""
+    follows_trunk: bool = False
+    """Whether the voters of a dynamic quorum must have registrations, as on Kafka's trunk."""
 
     def is_since(self, release: str) -> bool:
         """Return whether the rules of that release, or of a later one, apply."""
@@ -299,8 +299,10 @@ def _iter_node_ranges(context: FeatureContext) -> Iterator[_NodeRanges]:
     for voter_id in sorted(context.static_voters):
         if voter_id not in covered_ids:
             yield _NodeRanges(Cause.NOT_REGISTERED, voter_id, ranges=None)
-    for voter_id in sorted(context.required_voters.difference(covered_ids, context.static_voters)):
-        yield _NodeRanges(Cause.UNREGISTERED_VOTER, voter_id, ranges=None)
+    if context.follows_trunk:
+        dynamic_ids = {voter.voter_id for voter in context.image.quorum.recorded_voters}
+        for voter_id in sorted(dynamic_ids.difference(covered_ids, context.static_voters)):
+            yield _NodeRanges(Cause.UNREGISTERED_VOTER, voter_id, ranges=None)
 
 
 def range_map(features: Iterable[FeatureRange]) -> Mapping[str, tuple[int, int]]:

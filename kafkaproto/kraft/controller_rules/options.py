@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any, Protocol
 
 from kafkaproto.common.command_options import OptionError
@@ -33,11 +33,13 @@ class ValidationSettings(Protocol):
     def release(self) -> str: ...
 
 
-def parse_validation_options(options: Mapping[str, Any]) -> tuple[bool, Constraints | None]:
+def parse_validation_options(
+    options: Mapping[str, Any], *, warn: Callable[[str], object] | None = None
+) -> tuple[bool, Constraints | None]:
     """Return whether ``--config-validation`` is on, and the ``--config-constraints``. Raises `OptionError`.
 
     The constraints file is read once, here. Its errors are therefore reported before a node runs, and later changes
-    to it take effect at the next start.
+    to it take effect at the next start. ``warn`` is that of ``load_constraints``.
     """
     validation = options.get("config_validation")
     constraints_path = options.get("config_constraints")
@@ -52,14 +54,14 @@ def parse_validation_options(options: Mapping[str, Any]) -> tuple[bool, Constrai
         return validates, None
     if not validates:
         raise OptionError("--config-constraints has no effect with --config-validation off")
-    return validates, _load_constraints(str(constraints_path))
+    return validates, _load_constraints(str(constraints_path), warn)
 
 
-def _load_constraints(path: str) -> Constraints:
+def _load_constraints(path: str, warn: Callable[[str], object] | None) -> Constraints:
     # Imported only if there is a file, because the definitions take time to read.
     from kafkaproto.config.constraints import describe_load_error, load_constraints
 
     try:
-        return load_constraints(path)
+        return load_constraints(path, warn=warn)
     except (OSError, ValueError) as error:
         raise OptionError(f"--config-constraints {describe_load_error(path, error)}") from None

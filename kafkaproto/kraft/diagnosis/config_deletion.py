@@ -55,8 +55,9 @@ class Replacements:
         """Return the value that applies once the finding's config is deleted, or ``None`` if that is no remedy."""
         name = finding.violation.config
         key = self._rules.of(finding.resource.type).keys.get(name)
-        if key is None or key.is_sensitive:
-            # The advice cannot name a secret. A config with a listener prefix has no key, and further fallbacks.
+        if key is None or key.is_sensitive or not key.has_default:
+            # A config with a listener prefix has no key, but further fallbacks. The advice cannot name a secret, and a
+            # config without a default is required.
             return None
         if finding.resource.type != ConfigResourceType.TOPIC:
             return self._find_for_brokers(finding)

@@ -217,7 +217,7 @@ def _check_configs(arguments: argparse.Namespace, properties: NodeProperties, ve
     """Report each config that is invalid at this metadata.version, and raise ``ToolError`` if there is any."""
     from kafkaproto.tools.kafka.storage_configs import definitions, describe_violation, violations
 
-    configs = definitions(arguments.config_constraints)
+    configs = definitions(arguments.config_constraints, TOOL)
     config_violations = violations(properties, configs, version.level)
     if not config_violations:
         return

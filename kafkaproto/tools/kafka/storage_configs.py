@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.tools.kafka.node_properties import NodeProperties
-from kafkaproto.tools.runner import ToolError
+from kafkaproto.tools.runner import ToolError, print_error
 
 if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigDef, Violation
@@ -15,7 +15,7 @@ _NODE_ID = "node.id"
 _BROKER_ID = "broker.id"
 
 
-def definitions(constraints: str | None) -> ConfigDef:
+def definitions(constraints: str | None, tool: str) -> ConfigDef:
     """Return Kafka's broker config definitions, with the per-metadata.version rules of the file ``constraints``.
 
     Raises ``ToolError``.
@@ -29,7 +29,8 @@ def definitions(constraints: str | None) -> ConfigDef:
     from kafkaproto.config.constraints import describe_load_error, load_constraints
 
     try:
-        return load_constraints(constraints).broker(configs)
+        rules = load_constraints(constraints, warn=lambda text: print_error(tool, f"warning: {text}"))
+        return rules.broker(configs)
     except (OSError, KafkaProtoError, ValueError) as error:
         raise ToolError(describe_load_error(constraints, error)) from None
 

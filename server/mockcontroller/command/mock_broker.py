@@ -212,13 +212,14 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     parser = build_parser()
     options = parser.parse_args(argv)
-    settings = _build_settings(parser, options)
 
     import trio
 
     from mockcontroller.logs import formatters
 
+    # The log is set up first, since reading the settings may log a warning.
     formatters.configure(options.log_format, level=getattr(logging, options.log_level.upper()))
+    settings = _build_settings(parser, options)
     try:
         return trio.run(_run, settings, options.shutdown_timeout)
     except Exception:

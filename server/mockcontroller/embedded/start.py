@@ -101,7 +101,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``unclean_leader_election_interval_ms`` N: interval of unclean elections
     * ``num_partitions`` N: default partition count of a new topic
     * ``default_replication_factor`` N: default replication factor of a new topic
-    * ``behaviour`` patched|vanilla: fork or stock Kafka
+    * ``behaviour`` patched|vanilla: patched or stock Kafka
     * ``encoding`` A+G|A: how a registration is decommissioned
     * ``guards`` static,live|none: which controllers cannot be removed
     * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
@@ -192,7 +192,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``unclean_leader_election_interval_ms`` N: interval of unclean elections
     * ``num_partitions`` N: default partition count of a new topic
     * ``default_replication_factor`` N: default replication factor of a new topic
-    * ``behaviour`` patched|vanilla: fork or stock Kafka
+    * ``behaviour`` patched|vanilla: patched or stock Kafka
     * ``encoding`` A+G|A: how a registration is decommissioned
     * ``guards`` static,live|none: which controllers cannot be removed
     * ``escalate``: from metadata.version 33 on delete the registration instead of marking it

@@ -45,8 +45,8 @@ class UpgradeView:
         self._unreported_voter_ids = build_feature_context(node).silent_voters
 
         self._patched = node.config.behaviour.patched
-        self._release_and_patch_by_node = {
-            node_id: (state.facts, state.config.behaviour.patched) for node_id, state in states.items()
+        self._release_and_behaviour_by_node = {
+            node_id: (state.facts, state.config.behaviour) for node_id, state in states.items()
         }
         self._static_configs_by_node = {node_id: list_static_configs(state) for node_id, state in states.items()}
 
@@ -104,10 +104,15 @@ class UpgradeView:
             # A mock node keeps its behaviour when it starts with another release.
             keeps_patch=True,
         )
-        if node_id not in self._release_and_patch_by_node:
+        if node_id not in self._release_and_behaviour_by_node:
             return controller
-        release, patched = self._release_and_patch_by_node[node_id]
-        return replace(controller, ranges=release.feature_ranges(), patched=patched)
+        release, behaviour = self._release_and_behaviour_by_node[node_id]
+        return replace(
+            controller,
+            ranges=release.feature_ranges(),
+            patched=behaviour.patched,
+            follows_trunk=behaviour.follows_trunk,
+        )
 
 
 def _build_goal(node: NodeState, release_version: str | None) -> Goal:

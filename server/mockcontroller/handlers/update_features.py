@@ -125,7 +125,7 @@ def build_feature_context(node: NodeState) -> FeatureContext:
         static_voters=node.config.static_voters,
         patched=behaviour.patched,
         silent_voters=silent_voters,
-        required_voters=frozenset(voter.voter_id for voter in node.live_voters() if behaviour.follows_trunk),
+        follows_trunk=behaviour.follows_trunk,
     )
 
 

@@ -423,8 +423,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
     "decommissioning and unregistering (API key 94)": (
         Option(
             "behaviour", "patched|vanilla",
-            "fork or stock Kafka; patched: with the decommission patch, which the fork has from 4.0 to 4.3, and which "
-            "works from metadata.version 15 on; "
+            "patched or stock Kafka; patched: with the decommission patch, which the fork has from 4.0 to 4.3, and "
+            "which works from metadata.version 15 on; "
             "vanilla: as released; applies to each node of --nodes or of a scenario that names no behaviour",
             default="patched", choices=("patched", "vanilla"),
         ),
@@ -437,8 +437,9 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "guards", "static,live|none",
             "which controllers cannot be removed; static: those in this node's controller.quorum.voters, as in "
-            "the fork; live: voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live, with which "
-            "its release 4.4 treats voters as Kafka's trunk does; in a patched cluster, vanilla nodes ignore this",
+            "the fork; live: voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live, and then "
+            "treats voters as Kafka's trunk does, unless its release is before 4.4 and so lacks the API; in a patched "
+            "cluster, this option skips the vanilla nodes",
             TEXTS, otherwise="static,live if patched, none if vanilla", in_nodes=True, of_patched=True,
         ),
         Option(

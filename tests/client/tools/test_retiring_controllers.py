@@ -1,6 +1,6 @@
 """``kafka-cluster`` decommissions only a controller that is not in use, and says what became of a registration.
 
-``-C`` is --bootstrap-controller, and ``-b`` is --bootstrap-server. By default, a mock simulates the fork, which marks a
+``-C`` is --bootstrap-controller, and ``-b`` is --bootstrap-server. By default, a mock has the patch, which marks a
 registration below metadata.version 4.4-IV2.
 """
 

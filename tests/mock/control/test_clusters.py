@@ -168,6 +168,17 @@ def test_old_controller_does_not_block_an_upgrade_to_its_own_release(port: Contr
     assert port.request("GET", f"{path}?release_version=4.0").body["blocked"] is False
 
 
+@pytest.mark.parametrize(("guards", "is_blocked"), [("live", True), ("none", False)])
+def test_upgrade_report_predicts_that_trunk_rejects_an_unregistered_voter(port, guards, is_blocked):
+    options = {"behaviour": "vanilla", "guards": guards, "metadata_version": "4.3", "voters": [3000, 9991]}
+    _, cluster = port.request("POST", "/clusters", options)
+
+    _, report = port.request("GET", f"/clusters/{cluster['id']}/upgrade?release_version=4.4")
+
+    assert report["blocked"] is is_blocked
+    assert {obstacle["nodeId"] for obstacle in report["obstacles"]} == ({9991} if is_blocked else set())
+
+
 def test_upgrade_report_rejects_an_unknown_release(port: ControlPortClient) -> None:
     cluster = port.start_cluster()
     assert port.request("GET", f"/clusters/{cluster['id']}/upgrade?release_version=5.0").status == 400

@@ -119,3 +119,17 @@ def test_planner_names_the_static_value_that_a_running_broker_describes(tmp_path
         assert run_line(command).code == 0
         line = f"kafka-configs --bootstrap-server {mock.bootstrap_server} --describe --all --topic t"
         assert " min.insync.replicas=2 " in run_line(line).out
+
+
+def test_deletion_of_a_required_config_is_not_advised(tmp_path):
+    file = tmp_path / "rules.toml"
+    file.write_text(
+        "[[config]]\nresource = 'topic'\nname = 'acme.owner'\ntype = 'STRING'\n"
+        "[[constraint]]\nresource = 'topic'\nconfig = 'acme.owner'\nfrom = '4.0'\npattern = 'team-.*'"
+    )
+    with running(metadata_version="3.9", topic="t", config_constraints=file) as mock:
+        assert alter(mock, TOPIC, "t", ("acme.owner", "bob", SET)) == ErrorCode.NONE
+
+        (obstacle,) = plan_as_json(mock.bootstrap, "--config-constraints", file, version="4.0")["obstacles"]
+
+    assert obstacle["remedy"].endswith("--add-config acme.owner=VALUE")

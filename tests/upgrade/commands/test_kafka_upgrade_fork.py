@@ -1,5 +1,6 @@
 """Upgrades of the fork, whose releases 4.0 to 4.3 skip a marked registration, and whose 4.4 does not."""
 
+import json
 from contextlib import ExitStack
 
 import pytest
@@ -39,6 +40,7 @@ def test_plan_marks_a_registration_again_only_if_it_would_block(release, target,
         report = plan_as_json(mock.bootstrap, *options, version=target)
 
     assert any("decommission-controller" in command for command in list_commands(report)) == marks_again
+    assert ("It is marked already" in json.dumps(report)) == marks_again
 
 
 def test_plan_of_the_fork_finalizes_every_feature_on_stock_4_4(tmp_path):

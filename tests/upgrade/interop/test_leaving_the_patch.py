@@ -23,7 +23,8 @@ def test_plan_of_the_fork_finalizes_every_feature_on_a_real_4_4(make_unstarted_c
         report = plan_as_json(fork.bootstrap, version="4.4")
 
     real.restart()
-    blocked = run_line(f"kafka-features --bootstrap-controller {real.bootstrap} upgrade --release-version 4.4 --dry-run")
+    dry_run = "upgrade --release-version 4.4 --dry-run"
+    blocked = run_line(f"kafka-features --bootstrap-controller {real.bootstrap} {dry_run}")
     assert blocked.code == 1
     assert str(MARKED_ID) in blocked.out + blocked.err
 

@@ -121,6 +121,7 @@ def build_contexts(situation: Situation, leader_id: int | None) -> tuple[Feature
         silent_voters=_find_silent_voters(situation, leader_id),
         release=release,
         advertised=_find_overriding_ranges(situation, leader_id),
+        follows_trunk=leader is not None and leader.follows_trunk,
     )
 
     # With escalate, the advice is to delete a registration rather than mark it, once metadata.version allows that.
@@ -153,7 +154,8 @@ def validate_under_each_voter(situation: Situation, updates: Sequence[Update]) -
         lacks_registration = controller.registered is None or controller.decommissioned
         exempt_id = member.node_id if lacks_registration else None
 
-        inputs = (listed_ids, controller.patched, _find_known_release(controller.ranges), exempt_id)
+        build = (controller.patched, controller.follows_trunk, _find_known_release(controller.ranges))
+        inputs = (listed_ids, build, exempt_id)
         if inputs not in reports_by_inputs:
             reports_by_inputs[inputs] = validate_under_leader(situation, updates, member.node_id)
         reports[member.node_id] = reports_by_inputs[inputs]

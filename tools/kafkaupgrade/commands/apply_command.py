@@ -204,7 +204,7 @@ def run(options: argparse.Namespace, command_line: CommandLine) -> int:
     from kafkaupgrade.rollout.errors import RolloutError
 
     with upgrade_options.exit_on_error(PROGRAM):
-        goal = upgrade_options.build_goal(options)
+        goal = upgrade_options.build_goal(options, PROGRAM)
         values = {field.name: getattr(options, field.name) for field in fields(RunOptions)}
         values["hosts"] = _map_hosts(options.hosts)
         inputs = upgrade_options.build_inputs(options, PROGRAM)

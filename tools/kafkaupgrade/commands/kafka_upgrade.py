@@ -146,7 +146,7 @@ def _assess(options: argparse.Namespace) -> Assessment:
     """Inspect the cluster or directory once, for the commands ``check`` and ``plan``."""
     from kafkaupgrade.assessment import check_cluster, plan_upgrade
 
-    goal = upgrade_options.build_goal(options)
+    goal = upgrade_options.build_goal(options, PROGRAM)
     inputs = upgrade_options.build_inputs(options, PROGRAM)
     inputs["kafka_home"] = options.kafka_home
     facts = upgrade_options.inspect_source(options.source, inputs, PROGRAM)

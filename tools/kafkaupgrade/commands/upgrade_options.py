@@ -248,7 +248,7 @@ def _list_user_errors() -> tuple[type[Exception], ...]:
     return ClientError, GoalError, ToolError
 
 
-def build_goal(options: argparse.Namespace) -> Goal:
+def build_goal(options: argparse.Namespace, program: str) -> Goal:
     """Build the goal that the options describe.
 
     Raises ``GoalError`` or ``ToolError`` if an option is invalid.
@@ -256,7 +256,9 @@ def build_goal(options: argparse.Namespace) -> Goal:
     from kafkaupgrade.facts.goal import Goal
 
     try:
-        validates, constraints = rule_options.parse_validation_options(vars(options))
+        validates, constraints = rule_options.parse_validation_options(
+            vars(options), warn=lambda text: print_message(program, f"warning: {text}")
+        )
     except ValueError as error:
         raise ToolError(str(error)) from None
     rules = None

@@ -40,6 +40,8 @@ class Controller:
     """Whether it skips decommissioned registrations when it leads."""
     keeps_patch: bool = False
     """Whether it is known to have the patch with any release. Otherwise it has none from 4.4 on, like the fork."""
+    follows_trunk: bool = False
+    """Whether it rejects feature updates while a voter has no registration. Only a mock can show that."""
     new_directory_id: uuid.UUID | None = None
     """The id of its directory, if that differs from the id in the voter set. Such a controller does not vote."""
     has_reported_kraft_version: bool = True

@@ -58,7 +58,8 @@ def _describe_assumption(patched: bool | None, *, is_declared: bool) -> str:
     if is_declared:
         return f"{_STOCK}, as --behaviour says."
     if patched is None:
-        return f"{_STOCK}, or another build without the decommission patch."
+        hint = "Pass --behaviour patched only if both they and the target have it"
+        return f"{_STOCK}, or another build without the decommission patch. {hint}."
     if patched:
         return f"{_FORK} until they run {UNREGISTERS_CONTROLLERS}: the active controller has API key 94."
     return f"{_STOCK}: the active controller does not have API key 94."

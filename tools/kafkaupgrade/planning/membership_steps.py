@@ -98,6 +98,11 @@ def plan_decommissioning(situation: Situation, node_id: int) -> Step:
         about += f" Run it {WITH_CLUSTER_ACTION}."
     removal = Removal(RemovalKind.DECOMMISSION_CONTROLLER, node_id)
     step = Step(remedies.decommission(node_id, situation.connection), about, phase=Phase.STALE_NODES, removal=removal)
+    if situation.facts.controllers[node_id].decommissioned:
+        explanation = "It is marked already, but its ranges block the target on controllers without the patch."
+        return replace(
+            step, details=(Detail(explanation),), reason="Only a patched leader skips a marked registration."
+        )
     if node_id in situation.goal.gone:
         return replace(step, reason=_IS_GONE)
     caution = Detail("Its registration looks stale. If it is to run again, upgrade it instead.")
