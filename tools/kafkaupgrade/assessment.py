@@ -14,10 +14,12 @@ from kafkaproto.config.node_rules import reuse_validations
 from kafkaupgrade.checks import rule_sets
 from kafkaupgrade.checks.findings import Finding, Outage, OutageKind, RuleResult, Severity, chain_findings
 from kafkaupgrade.checks.rules.partitions import describe_outage
+from kafkaupgrade.checks.rules.split_quorum import sources_show_one_quorum
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.outcome import EXIT_CODES, Outcome
 from kafkaupgrade.facts.situation import Situation
+from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.readiness import Readiness, Triage, sort_findings
 from kafkaupgrade.planning.sequence import plan_steps
 from kafkaupgrade.planning.steps import Step
@@ -99,6 +101,19 @@ class Assessment:
         return [outage for outage in outages if outage.node_id in (None, self.situation.stopped_id)]
 
 
+def assess_split(situation: Situation) -> Assessment | None:
+    """Return the whole verdict if the sources show several quorums, or else ``None``.
+
+    The verdict has no other rule and no node. Those would describe only one of the quorums, and their advice to start
+    or stop a node could destroy the other.
+    """
+    result = sources_show_one_quorum.apply(situation)
+    if not result.findings:
+        return None
+    facts = ClusterFacts.build_unknown(Unknown("the sources disagree"))
+    return Assessment(replace(situation, facts=facts), (result,))
+
+
 def check_cluster(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
     """Check the cluster and each step towards the goal, but leave the steps out of the result.
 
@@ -113,6 +128,8 @@ def plan_upgrade(facts: ClusterFacts, goal: Goal | None = None) -> Assessment:
     Raises ``GoalError`` if the goal contradicts the facts.
     """
     situation = Situation(facts, goal or Goal())
+    if split := assess_split(situation):
+        return replace(split, steps=())
     rule_sets.validate_goal(situation)
 
     # The rules judge the cluster after each simulated step, and most steps leave most configs as they are.

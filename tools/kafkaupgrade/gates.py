@@ -12,7 +12,7 @@ from dataclasses import replace
 from functools import partial
 
 from kafkaproto.kraft.diagnosis.advice import Advice
-from kafkaupgrade.assessment import Assessment
+from kafkaupgrade.assessment import Assessment, assess_split
 from kafkaupgrade.checks import rule_sets
 from kafkaupgrade.checks.availability import Availability
 from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, Severity, warn_of_unknown
@@ -55,8 +55,6 @@ def check_health(
     Without ``accept_impaired``, ``node_ids`` must also have free space, and working coordinators if the inspection has
     asked those. Other nodes need neither, since that would block the restart that repairs them.
     """
-    if not isinstance(facts.log, Unknown):
-        _require_nodes(facts, set(node_ids).difference(expected_ids))
     terms = HealthTerms(
         excused_ids=frozenset(tolerances.awaiting_repair).difference(node_ids),
         expected_ids=frozenset([*node_ids, *expected_ids]),
@@ -66,6 +64,10 @@ def check_health(
         old_processes=old_processes or {},
     )
     situation = _build_health_situation(facts, terms, tolerances)
+    if split := assess_split(situation):
+        return split
+    if not isinstance(facts.log, Unknown):
+        _require_nodes(facts, set(node_ids).difference(expected_ids))
     rules = (*rule_sets.HEALTH_CONDITIONS, *(rule_sets.SERVICE_CONDITIONS if terms.examined_ids else ()))
     results = _apply(rules, situation, partial(_enforce_condition, tolerances))
     # An outage is either the effect of a defect that blocks already, or of a node that is tolerated.
@@ -77,6 +79,8 @@ def check_health(
 
 def check_listeners(facts: ClusterFacts, *, node_ids: Collection[int], names: Collection[str]) -> Assessment:
     """Check that the inspection's clients could use these listeners, on each of these nodes that has them."""
+    if split := assess_split(Situation(facts, Goal(), health=HealthTerms())):
+        return split
     if not isinstance(facts.log, Unknown):
         _require_nodes(facts, node_ids)
     ids = frozenset(node_ids)
@@ -88,6 +92,8 @@ def check_listeners(facts: ClusterFacts, *, node_ids: Collection[int], names: Co
 
 def check_levels(facts: ClusterFacts, *, release: str) -> Assessment:
     """Check that a node with this minor release can start at the finalized levels."""
+    if split := assess_split(Situation(facts, Goal(), health=HealthTerms())):
+        return split
     situation = Situation(facts, Goal(), health=HealthTerms(starting_release=release))
     return Assessment(situation, tuple(rule_sets.apply_rules(rule_sets.LEVEL_CONDITIONS, situation)))
 
@@ -122,6 +128,8 @@ def check_stop(
     stopped_ids = frozenset(node_id if isinstance(node_id, Collection) else [node_id])
     if not stopped_ids:
         raise GoalError("--node-id: expected at least one id")
+    if split := assess_split(Situation(facts, Goal(gone=tolerances.gone), stopped_ids)):
+        return split
     lists_all_nodes = not isinstance(facts.partitions, Unknown) and not isinstance(facts.quorum.voters, Unknown)
     if lists_all_nodes:
         _require_nodes(facts, stopped_ids.difference(expected_ids))

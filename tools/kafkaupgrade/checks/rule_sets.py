@@ -34,6 +34,7 @@ from kafkaupgrade.checks.rules import (
     release_notes,
     replicas,
     service,
+    split_quorum,
     startup,
     stored_configs,
     unsettled_configs,
@@ -57,6 +58,7 @@ STOP_INVARIANTS = (
 """The rules that must hold while a node is stopped."""
 
 STOP_EVIDENCE = (
+    split_quorum.sources_show_one_quorum,
     completeness.cluster_was_observed,
     addresses.next_leader_is_reachable,
     leader_search.nodes_can_find_next_leader,
@@ -77,6 +79,7 @@ DEFECT_RULES = (
 """The rules about nodes that are down or behind, of which every gate at least warns."""
 
 HEALTH_CONDITIONS = (
+    split_quorum.sources_show_one_quorum,
     quorum.quorum_has_leader,
     completeness.cluster_was_observed,
     *DEFECT_RULES,
@@ -123,6 +126,7 @@ INVARIANTS = (
 """The rules that must hold now and after each command."""
 
 _STATE_RULES = (
+    split_quorum.sources_show_one_quorum,
     plugins.configured_classes_can_load,
     used_features.used_features_stay_enabled,
     peer_permissions.files_keep_nodes_authorized,

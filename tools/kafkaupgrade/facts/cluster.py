@@ -24,6 +24,7 @@ from typing import NamedTuple
 from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaproto.kraft.metadata.acls import Acl
 from kafkaproto.kraft.metadata.quorum import Voter
+from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.config_files import ConfigFile
 from kafkaupgrade.facts.dynamic_configs import DynamicConfigs
 from kafkaupgrade.facts.partitions import Partitions
@@ -139,6 +140,15 @@ class Gap(NamedTuple):
     """Whether the gap casts doubt on the voters or partitions, and so on whether a node can be stopped safely."""
 
 
+class BootstrapGroup(NamedTuple):
+    """The bootstrap addresses that lead to one cluster or quorum. ``None`` is a value that they did not show."""
+
+    addresses: tuple[Address, ...]
+    cluster_id: str | None
+    leader_id: int | None
+    voter_ids: tuple[int, ...]
+
+
 @dataclass(frozen=True, slots=True, kw_only=True)
 class ClusterFacts:
     """All facts that the check and plan stages may use.
@@ -176,6 +186,8 @@ class ClusterFacts:
     """The type of each group that is not classic. Brokers are asked only if a restart may turn off such a type."""
     restarted_ids: frozenset[int] = frozenset()
     """The nodes that have registered again since the previous inspection, while the cluster had to be stable."""
+    bootstrap_groups: tuple[BootstrapGroup, ...] = ()
+    """The clusters or quorums of the bootstrap addresses, if there are several. The other facts are those of one."""
     gaps: tuple[Gap, ...] = ()
     assumptions: tuple[str, ...] = ()
     """Sentences for the report that state what the inspection assumed."""
@@ -188,6 +200,20 @@ class ClusterFacts:
             mapping = getattr(self, name)
             if isinstance(mapping, dict):
                 object.__setattr__(self, name, MappingProxyType(dict(sorted(mapping.items()))))
+
+    @classmethod
+    def build_unknown(cls, reason: Unknown) -> ClusterFacts:
+        """Return facts without any node, in which everything else is unknown for this reason."""
+        return cls(
+            cluster_id=reason,
+            levels=reason,
+            quorum=Quorum(voters=reason, is_dynamic=reason, has_leader=reason),
+            controllers={},
+            brokers={},
+            partitions=reason,
+            dynamic_configs=reason,
+            log=reason,
+        )
 
     def get_static_config(self, node_id: int) -> StaticConfig:
         """Return a node's static configs, which are unknown if they were not read."""

@@ -26,6 +26,8 @@ class Inputs:
 
     bootstrap_controllers: str | None = None
     bootstrap_servers: str | None = None
+    spare_addresses: Collection[str] = ()
+    """The bootstrap addresses that ``apply`` has added to the operator's. Another cluster may have one by now."""
     config: ClientConfig = field(default_factory=ClientConfig)
     """The client settings, including the address mappings and the expected cluster id."""
     broker_config: ClientConfig | None = None

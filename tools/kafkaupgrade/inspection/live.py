@@ -12,7 +12,7 @@ import trio
 from kafkaproto.client import ClientConfig, fetch_activity
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.errors import AdminError, ClientError, DeadlineError, NotReadyError
+from kafkaproto.client.errors import AdminError, ClientError, ClusterIdError, DeadlineError, NotReadyError
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.common.command_options import CONNECT_TO
 from kafkaproto.common.event_loops import require_trio
@@ -24,6 +24,7 @@ from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.timestamps import FutureTimestamps
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.binary_validation import BinaryValidation
+from kafkaupgrade.inspection.bootstrap_survey import BootstrapSurvey
 from kafkaupgrade.inspection.command_options import choose_registered_addresses
 from kafkaupgrade.inspection.coordinators import add_coordinators
 from kafkaupgrade.inspection.group_types import add_group_types
@@ -130,6 +131,7 @@ class ClusterInspector:
             on_retry=self._client_retries,
         )
         self._state.keep(self._client.discovery)
+        self._bootstrap_survey = BootstrapSurvey(inputs)
         self._observers: dict[tuple[Address, ...], MetadataObserver] = {}
         """The readers of the log, by their initial addresses. Through a broker, the first is that of the leader."""
         self._broker_client: PartialClient | None = None
@@ -144,10 +146,22 @@ class ClusterInspector:
 
     async def aclose(self) -> None:
         """Close all connections."""
-        await self._state.aclose()
+        async with aclosing(self._bootstrap_survey):
+            await self._state.aclose()
 
     async def inspect(self) -> ClusterFacts:
         """Return the facts of one leader epoch. See `inspect_cluster` for the errors."""
+        try:
+            facts = await self._collect_facts()
+        except ClusterIdError as error:
+            # The error names one address, and the survey shows all.
+            facts = await self._bootstrap_survey.add_findings(ClusterFacts.build_unknown(Unknown(str(error))))
+            if not facts.bootstrap_groups:
+                raise
+            return facts
+        return await self._bootstrap_survey.add_findings(facts)
+
+    async def _collect_facts(self) -> ClusterFacts:
         facts = await self._observe()
         for _ in range(_MAX_OBSERVATIONS - 1):
             if LEADER_CHANGE not in facts.gaps:

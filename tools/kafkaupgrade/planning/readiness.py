@@ -23,6 +23,7 @@ from kafkaupgrade.checks.rules import (
     quorum,
     release_notes,
     replicas,
+    split_quorum,
     startup,
     stored_configs,
 )
@@ -42,6 +43,7 @@ _PLANNED_RULES = (
 )
 """The rules whose violations the steps resolve. A violation of any other rule is a problem."""
 _DAMAGE_RULES = (
+    split_quorum.sources_show_one_quorum,
     quorum.quorum_has_leader,
     replicas.log_directories_are_online,
     startup.log_can_be_replayed,

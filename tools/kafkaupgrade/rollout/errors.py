@@ -106,6 +106,13 @@ class LaunchError(StepError):
     """COMMAND could not be started, so it has changed nothing."""
 
 
+class SplitError(StepError):
+    """The sources show several quorums, so the ending must advise neither a restart nor a rollback."""
+
+    def __init__(self, reasons: Iterable[str]) -> None:
+        super().__init__("The run cannot go on.", reasons, remedy=f"Once one quorum remains, {RESUME}.")
+
+
 class RefusalError(StepError):
     """A run does not begin."""
 

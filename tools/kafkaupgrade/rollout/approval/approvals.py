@@ -15,6 +15,7 @@ from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.checks.findings import Finding, OutageKind
 from kafkaupgrade.checks.rule_sets import may_exist
 from kafkaupgrade.checks.rules.features import kafka_accepts_dry_run
+from kafkaupgrade.checks.rules.split_quorum import sources_show_one_quorum
 from kafkaupgrade.checks.rules.startup import log_has_no_legacy_level
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import Goal, GoalError
@@ -22,6 +23,7 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.planning.announcements import Announcements, format_announcement
 from kafkaupgrade.planning.plan_gates import choose_tolerances, list_expected_nodes
+from kafkaupgrade.rendering.finding_items import describe_finding
 from kafkaupgrade.rollout.actions import Action, Hold, name_restart_permit
 from kafkaupgrade.rollout.approval.acceptances import list_risks, name_risk
 from kafkaupgrade.rollout.approval.hosts import choose_hosts
@@ -135,6 +137,9 @@ def _iter_unannounced(actions: Sequence[Action], approval: Approval) -> Iterator
 
 def iter_obstacles(plan: Assessment) -> Iterator[str]:
     """Yield the reasons against carrying out a plan that no option overrides."""
+    if split := [finding for finding in plan.blockers if finding.is_from(sources_show_one_quorum)]:
+        yield from map(describe_finding, split)
+        return
     if plan.situation.is_strimzi:
         yield "Strimzi manages this cluster, and restarts its nodes itself. Follow the plan's changes of its resources."
     cluster_id = plan.situation.facts.cluster_id

@@ -18,7 +18,7 @@ from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaupgrade.facts.cluster import ClusterFacts, Quorum
+from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.command_options import add_connection, tools_need_brokers
@@ -88,6 +88,7 @@ class ClusterAccess:
             inputs,
             bootstrap_controllers=inputs.bootstrap_controllers and bootstrap,
             bootstrap_servers=inputs.bootstrap_servers and bootstrap,
+            spare_addresses=spare_addresses,
             on_image=self._keep_image,
         )
         self.last_image: Image | None = None
@@ -173,17 +174,9 @@ class ClusterAccess:
         """Return the options by which printed commands reach the cluster, even if no node has responded."""
         if self.last_facts is not None:
             return self.last_facts.connection
-        unknown = Unknown("no node has responded")
-        facts = ClusterFacts(
-            cluster_id=unknown if self._cluster_id is None else self._cluster_id,
-            levels=unknown,
-            quorum=Quorum(voters=unknown, is_dynamic=unknown, has_leader=unknown),
-            controllers={},
-            brokers={},
-            partitions=unknown,
-            dynamic_configs=unknown,
-            log=unknown,
-        )
+        facts = ClusterFacts.build_unknown(Unknown("no node has responded"))
+        if self._cluster_id is not None:
+            facts = replace(facts, cluster_id=self._cluster_id)
         return add_connection(facts, self._inputs, controllers=(), brokers=()).connection
 
     @asynccontextmanager

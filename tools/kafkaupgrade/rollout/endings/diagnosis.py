@@ -13,13 +13,16 @@ import trio
 from kafkaproto.client import ClientError
 from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.log_reading.errors import DirectoryError
+from kafkaupgrade.assessment import assess_split
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.goal import GoalError
+from kafkaupgrade.facts.goal import Goal, GoalError
+from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
+from kafkaupgrade.rendering.finding_items import describe_finding
 from kafkaupgrade.rollout.cluster.roll_call import ROLL_CALL_S
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances
-from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, StepError, merge_failures
+from kafkaupgrade.rollout.errors import REPAIR, RESUME, CommandError, SplitError, StepError, merge_failures
 from kafkaupgrade.rollout.state.accounts import UNCHECKED_PROCESS
 from kafkaupgrade.rollout.state.records import Contact
 from kafkaupgrade.rollout.verification.lost_followers import describe_repair, find_lost_followers
@@ -38,13 +41,15 @@ _MAX_PRINTED_ADDRESSES = 5
 async def diagnose(context: RunContext, watch: ProcessWatch, failure: StepError) -> StepError:
     """Add to the failure what the cluster shows now. It keeps its own reasons, even if this is cancelled.
 
-    Returns the failure to report, which begins with any verified node that has ended.
+    Returns the failure to report, which begins with any verified node that has ended. A split quorum replaces it.
     """
     if isinstance(failure, CommandError):
         failure.seen.append(f"{_UNCHECKED}, since the run was interrupted.")
         failure.seen[-1:] = await _list_effects_of_command(context, watch, failure.node_id)
 
     facts = context.last_facts
+    if facts is not None and (split := assess_split(Situation(facts, Goal(gone=context.gone_ids)))):
+        return SplitError(map(describe_finding, split.blockers))
     contacts = context.list_contacts()
     if context.access.is_unreachable or (facts is not None and facts.quorum.has_leader is not True):
         silent = await _call_roll(context, contacts)

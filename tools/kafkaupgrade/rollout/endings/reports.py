@@ -26,7 +26,7 @@ from kafkaupgrade.rollout.endings.losses import describe_accepted_losses, list_a
 from kafkaupgrade.rollout.endings.next_commands import list_missing_acceptances, list_remedies, offer_command
 from kafkaupgrade.rollout.endings.overrides import OverrideReport, report_overrides
 from kafkaupgrade.rollout.endings.rollback import Rollback, plan_rollback
-from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, StepError
+from kafkaupgrade.rollout.errors import RESUME, CommandError, RefusalError, RolloutError, SplitError, StepError
 from kafkaupgrade.rollout.events import Event, EventKind
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.text.document import Detail, Item, Section
@@ -154,6 +154,7 @@ def report_failure(context: RunContext, error: StepError) -> Event:
         closing=Section("Cause", cause),
         shows_seen=not is_whole,
         needs_repair_first=any(failure.is_urgent or failure.preparation for failure in failures),
+        can_go_back=not isinstance(error, SplitError),
         accept=accept,
     )
 
