@@ -34,7 +34,8 @@ def sources_show_one_quorum(situation: Situation) -> Iterator[Finding]:
         yield Finding(Severity.BLOCKER, text, Advice.of(advice), needs_operator=True, is_lasting=True)
         return
 
-    for node_id, text in _list_other_voter_sets(situation):
+    # Both files of a node usually have the same voters, so one finding is enough.
+    for node_id, text in dict(_list_other_voter_sets(situation)).items():
         advice = f"omit that file if the node has left for good. Otherwise {_CAUTION}"
         yield Finding(Severity.BLOCKER, text, Advice.of(advice), (node_id,), needs_operator=True, is_lasting=True)
 
