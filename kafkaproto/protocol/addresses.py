@@ -72,6 +72,19 @@ class Address(NamedTuple):
         return cls(host, int(port))
 
 
+def is_same_address(first: Address, second: Address) -> bool:
+    """Return whether two addresses have the same port and host name.
+
+    Host names are compared as text, since only the nodes' own resolvers know which machine a name refers to.
+    """
+    return first.port == second.port and first.host.lower() == second.host.lower()
+
+
+def is_local_only(address: Address) -> bool:
+    """Return whether every machine that connects to the address would reach only itself."""
+    return address.is_wildcard or address.host.lower() in ("localhost", *LOOPBACK_HOSTS)
+
+
 def parse_addresses(addresses: str | Iterable[str]) -> tuple[Address, ...]:
     """Parse a list of addresses, given as one comma-separated string or as several such strings.
 

@@ -26,8 +26,6 @@ from kafkaupgrade.facts.unknown import Unknown
 if TYPE_CHECKING:
     from kafkaupgrade.facts.cluster import Properties, StaticConfig
 
-_LOCAL_HOSTS = ("localhost", "127.0.0.1", "::1")
-
 
 def read_setting(properties: Properties | Unknown, name: str, default: str = "") -> str | Unknown:
     """Return the text of a setting, or the default if it is not set."""
@@ -163,16 +161,3 @@ def _read_controller_address(properties: Properties | Unknown, setting: str) -> 
         return node_listeners.addresses({setting: text}, setting).get(name)
     except ConfigError:
         return Unknown(f"{setting} is invalid")
-
-
-def is_same_address(first: Address, second: Address) -> bool:
-    """Return whether two addresses have the same port and host name.
-
-    Host names are compared as text, since only the nodes' own resolvers know which machine a name refers to.
-    """
-    return first.port == second.port and first.host.lower() == second.host.lower()
-
-
-def is_local_only(address: Address) -> bool:
-    """Return whether every machine that connects to the address would reach only itself."""
-    return address.is_wildcard or address.host.lower() in _LOCAL_HOSTS

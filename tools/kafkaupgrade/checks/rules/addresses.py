@@ -18,15 +18,13 @@ from kafkaproto.config.node_listeners import LISTENERS
 from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.quorum import count_majority
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, is_local_only, is_same_address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
 from kafkaupgrade.checks.rules.quorum import is_voting
 from kafkaupgrade.checks.voter_directories import compare_directory_ids
 from kafkaupgrade.facts.cluster import Properties, StoredIdentity
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import (
-    is_local_only,
-    is_same_address,
     read_advertised_address,
     read_bootstrap_servers,
     read_bound_address,

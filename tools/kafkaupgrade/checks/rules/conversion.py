@@ -14,13 +14,12 @@ from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
 from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, is_same_address
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
 from kafkaupgrade.checks.findings import Finding, Severity, Status, report_unknown, report_unknown_setting, rule
 from kafkaupgrade.checks.rules.addresses import Listing, find_listings
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import (
-    is_same_address,
     read_advertised_address,
     read_listener_name,
     read_setting,

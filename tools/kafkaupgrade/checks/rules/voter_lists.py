@@ -16,10 +16,10 @@ from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.controller_rules.release_changes import STATIC_VOTER_EDITS
 from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.kraft.metadata.quorum import count_majority
-from kafkaproto.protocol.addresses import Address
+from kafkaproto.protocol.addresses import Address, is_same_address
 from kafkaupgrade.checks.findings import Finding, Severity, rule, warn_of_unknown
 from kafkaupgrade.facts.members import Member
-from kafkaupgrade.facts.node_settings import is_same_address, read_voter_list
+from kafkaupgrade.facts.node_settings import read_voter_list
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.text.phrases import format_all_nodes
