@@ -24,6 +24,8 @@ _IP_QUOTAS = ("connection_creation_rate",)
 
 _CREDENTIAL = re.compile(r"(?:iterations=(?P<iterations>-?[0-9]{1,9}),)?password=(?P<password>.*)")
 """Matches ``password=TEXT``, which may be preceded by ``iterations=N,``."""
+_MISPLACED_ITERATIONS = re.compile(r",\s*iterations=-?[0-9]+\s*$")
+"""Matches an iteration count after the password, which Kafka's tool takes for a part of the password."""
 _DEFAULT_ITERATIONS = "-1"
 """The iteration count that selects the default, as if none were given."""
 
@@ -122,6 +124,10 @@ async def _alter_credential(admin: ConfigEntitiesAdmin, user: str, change: Confi
     match = _CREDENTIAL.fullmatch(change.value)
     if match is None:
         raise ToolError(f"{mechanism}: expected [password=TEXT] or [iterations=N,password=TEXT]")
+    if _MISPLACED_ITERATIONS.search(match["password"]):
+        raise ToolError(
+            f"{mechanism}: iterations=N would become part of the password; expected [iterations=N,password=TEXT]"
+        )
     iterations = ITERATIONS.start
     if match["iterations"] not in (None, _DEFAULT_ITERATIONS):
         iterations = int(match["iterations"])
