@@ -1,31 +1,30 @@
 """Reads the values of min.insync.replicas that enabling eligible leader replicas would replace.
 
 Only a node itself knows its static value. The dynamic values and the topics come from the brokers or, with bootstrap
-controllers, from the metadata log. A node is asked only if its value can matter.
+controllers, from the metadata log. The log also has the dynamic value of a broker that is down. A node is asked only if
+its value can matter.
 """
 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
-from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.cluster_description import BROKERS
-from kafkaproto.client.configs import ConfigsAdmin, Resource
+from kafkaproto.client.configs import ConfigsAdmin
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.features import FeaturesAdmin
 from kafkaproto.client.fetching_brokers import select_broker_addresses
+from kafkaproto.client.image_reader import ImageReader
 from kafkaproto.client.metadata_lag import wait_for_metadata
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import ask_node, select_source
-from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.views import Node
 from kafkaproto.common.constants import (
     DEFAULT_MIN_INSYNC_REPLICAS,
@@ -59,8 +58,8 @@ class MinIsrReading(NamedTuple):
 
     change: MinIsrChange | None
     """The values, or ``None`` if not even the brokers are known."""
-    is_cluster_wide: bool
-    """Whether a cluster-wide value is known to be set."""
+    has_dynamic_values: bool
+    """Whether all dynamic values are known. Only then does a cluster-wide value remove the doubt."""
     failure: ClientError | None
     """The first reason why a value is unknown."""
 
@@ -70,7 +69,7 @@ class _NodeValues(NamedTuple):
     cluster_wide: Value | None
 
 
-class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ControllerLookup):
+class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ImageReader):
     """Adds the prediction of a fall of min.insync.replicas to the admin client."""
 
     async def find_min_isr_fall(self) -> MinIsrReading | None:
@@ -104,20 +103,26 @@ class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ControllerLookup):
         change = predict_min_isr(brokers, cluster_wide, [leader_value])
         if not change.may_lower or not await self._may_have_inheriting_topic(nodes):
             return None
+        if failures:
+            with suppress(ClientError):
+                image = await self._read_image()
+                cluster_wide = _find_dynamic(image, ConfigResourceType.BROKER, configs.ALL_BROKERS.name)
+                for node_id in nodes.keys() - found.keys():
+                    dynamic = _find_dynamic(image, ConfigResourceType.BROKER, str(node_id))
+                    brokers[node_id] = BrokerValues(dynamic, static=UNKNOWN)
         if leader_value == UNKNOWN and cluster_wide is None:
             try:
                 async with await self.make_observer() as observer:
                     leader_value = await _read_static_value(observer.discovery, CONTROLLER, observer.leader_id)
-                change = predict_min_isr(brokers, cluster_wide, [leader_value])
             except ClientError as error:
                 failures.append(error)
-        return _conclude(change, failures)
+        return _conclude(brokers, cluster_wide, leader_value, failures)
 
     async def _read_through_controllers(self) -> MinIsrReading | None:
         try:
             image = await self._read_image()
         except ClientError as error:
-            return MinIsrReading(None, await self._has_cluster_wide_value(), failure=error)
+            return MinIsrReading(None, has_dynamic_values=False, failure=error)
         if all(_find_dynamic(image, ConfigResourceType.TOPIC, name) is not None for name in image.topics.names()):
             return None
 
@@ -140,26 +145,7 @@ class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ControllerLookup):
 
         static, failures = await _read_concurrently(needed_ids, read_static)
         brokers = {node_id: BrokerValues(value, static.get(node_id, UNKNOWN)) for node_id, value in dynamic.items()}
-        return _conclude(predict_min_isr(brokers, cluster_wide, [static.get(leader_id, UNKNOWN)]), failures)
-
-    async def _read_image(self) -> Image:
-        # These modules are slow to import, and most commands do not need them.
-        from kafkaproto.client.remote_log import ImageConsumer
-        from kafkaproto.kraft.log_reading.errors import LoadError
-        from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
-
-        consumer = ImageConsumer(Path("the metadata log"), self._schema_set, report=None, unknown=UnknownRecords())
-        async with MetadataObserver(**self._build_client_arguments()) as observer:
-            try:
-                return (await consumer.catch_up(observer)).image
-            except LoadError as error:
-                raise ClientError(str(error)) from error
-
-    async def _has_cluster_wide_value(self) -> bool:
-        with suppress(ClientError):
-            entries = await self.describe_configs(Resource(ConfigResourceType.BROKER, configs.ALL_BROKERS.name))
-            return any(entry.name == MIN_INSYNC_REPLICAS for entry in entries)
-        return False
+        return _conclude(brokers, cluster_wide, static.get(leader_id, UNKNOWN), failures)
 
     async def _may_have_inheriting_topic(self, brokers: Mapping[int, Node]) -> bool:
         """Return whether a topic has no value of its own, or has configs that the brokers do not describe."""
@@ -190,10 +176,17 @@ class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ControllerLookup):
         )
 
 
-def _conclude(change: MinIsrChange, failures: Sequence[ClientError]) -> MinIsrReading | None:
+def _conclude(
+    brokers: Mapping[int, BrokerValues],
+    cluster_wide: Value | None,
+    leader_value: Value,
+    failures: Sequence[ClientError],
+) -> MinIsrReading | None:
+    change = predict_min_isr(brokers, cluster_wide, [leader_value])
     if not change.may_lower:
         return None
-    return MinIsrReading(change, change.is_cluster_wide, failure=next(iter(failures), None))
+    has_dynamic_values = all(broker.dynamic != UNKNOWN for broker in brokers.values())
+    return MinIsrReading(change, has_dynamic_values, failure=next(iter(failures), None))
 
 
 async def _read_concurrently(

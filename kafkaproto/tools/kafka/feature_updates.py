@@ -11,23 +11,34 @@ import trio
 from kafkaproto.client.errors import AdminError, ClientError, OutcomeUnknownError
 from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
 from kafkaproto.client.min_isr_reader import MinIsrAdmin
+from kafkaproto.client.voter_address_reader import VoterAddressAdmin
 from kafkaproto.common.constants import UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
 from kafkaproto.tools.arguments import FAILURE
-from kafkaproto.tools.kafka.min_isr_check import check_min_isr
+from kafkaproto.tools.kafka.conversion_check import KEEP_VOTERS_ADVICE, ConversionDecision, check_conversion
+from kafkaproto.tools.kafka.min_isr_check import MinIsrError, check_min_isr
 from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, print_error
 
 _RECHECK_TIMEOUT_S = 10.0
 """The time allowed for reading the levels after a failure, when the cluster may be unreachable."""
 
-_KEEP_VOTERS_ADVICE = "do not remove controller.quorum.voters: a static quorum can't elect a leader without it"
+
+class UpdateAdmin(MinIsrAdmin, VoterAddressAdmin):
+    """The admin client with the readers that the checks of an update need."""
 
 
-async def update_features(admin: MinIsrAdmin, arguments: argparse.Namespace, tool: str) -> int:
+async def update_features(admin: UpdateAdmin, arguments: argparse.Namespace, tool: str) -> int:
     """Apply ``arguments.levels``, print a line per feature, and return the exit code."""
     levels: dict[str, int] = dict(sorted(arguments.levels.items()))
+    try:
+        levels = await _select_safe_levels(admin, arguments, levels, tool)
+    except ClientError as error:
+        _print_results(arguments, levels, dict.fromkeys(levels, error), quorum_error=None)
+        if isinstance(error, MinIsrError) and error.other_command is not None:
+            print(f"To finalize only the other features, run: {error.other_command}", file=sys.stderr)
+        return FAILURE
     errors = await _send_updates(admin, arguments, levels, tool)
 
     # A cluster may accept a kraft.version without making its quorum dynamic.
@@ -43,15 +54,31 @@ async def update_features(admin: MinIsrAdmin, arguments: argparse.Namespace, too
     return FAILURE if errors else SUCCESS
 
 
+async def _select_safe_levels(
+    admin: UpdateAdmin, arguments: argparse.Namespace, requested: Mapping[str, int], tool: str
+) -> dict[str, int]:
+    """Return the levels to send, and print any warnings about them. Raises ``GuardError`` for a harmful update."""
+    levels = dict(requested)
+    if _select_upgrade_type(arguments) is not UpgradeType.UPGRADE:
+        return levels
+
+    conversion = await check_conversion(admin, arguments) if levels.get(KRAFT_VERSION) else ConversionDecision()
+    if conversion.is_left_out:
+        del levels[KRAFT_VERSION]
+    if levels.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
+        await check_min_isr(admin, arguments, levels)
+    for warning in conversion.warnings:
+        print_error(tool, f"warning: {warning}")
+    return levels
+
+
 async def _send_updates(
-    admin: MinIsrAdmin, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
+    admin: FeaturesAdmin, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
 ) -> dict[str, ClientError]:
     """Send the updates, and return the error of each feature that was not updated."""
     upgrade_type = _select_upgrade_type(arguments)
     levels_before = None
     try:
-        if upgrade_type is UpgradeType.UPGRADE and levels.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
-            await check_min_isr(admin, arguments, tool)
         if not arguments.dry_run:
             levels_before = (await admin.describe_features()).finalized_features
         updates = [FeatureUpdate(name, level, upgrade_type) for name, level in levels.items()]
@@ -107,9 +134,9 @@ async def _check_quorum_is_dynamic(admin: FeaturesAdmin, tool: str) -> ClientErr
         if await admin.has_dynamic_quorum():
             return None
     except ClientError as error:
-        print_error(tool, f"warning: until the quorum is known to be dynamic, {_KEEP_VOTERS_ADVICE}")
+        print_error(tool, f"warning: until the quorum is known to be dynamic, {KEEP_VOTERS_ADVICE}")
         return OutcomeUnknownError(f"The level was accepted, but the quorum cannot be read: {error}")
-    print_error(tool, f"warning: the quorum is still static; {_KEEP_VOTERS_ADVICE}")
+    print_error(tool, f"warning: the quorum is still static; {KEEP_VOTERS_ADVICE}")
     return ClientError("The level was accepted but had no effect: making a quorum dynamic needs Kafka 4.1 or later.")
 
 

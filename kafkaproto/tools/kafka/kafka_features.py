@@ -2,7 +2,7 @@
 
 An update prints a line per feature on stdout. Unlike Kafka's tool, it checks the response against the cluster's state:
 a rejected request may have changed a level, and an accepted kraft.version may have had no effect. It also rejects an
-update that would lower min.insync.replicas.
+update that may lower min.insync.replicas, and checks the voters' addresses before it makes a quorum dynamic.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client.features import FeaturesAdmin
-    from kafkaproto.client.min_isr_reader import MinIsrAdmin
     from kafkaproto.client.views import NodeApiVersions
+    from kafkaproto.tools.kafka.feature_updates import UpdateAdmin
 
 TOOL = "kafka-features"
 
@@ -40,7 +40,11 @@ that did change are reported. A rejection names the first blocking node:
                 or take the id out of the setting on every node.
 
 Enabling eligible.leader.replicas.version replaces the brokers' min.insync.replicas with one cluster-wide value. If that
-would lower a topic's value, nothing is sent, and the command that sets the cluster-wide value is printed."""
+would lower a topic's value, or a needed value cannot be read, nothing is sent, and the way on is printed.
+
+kraft.version=1 makes a static quorum dynamic for good, so each voter must advertise its address in
+controller.quorum.voters. --release-version leaves the feature out if an address differs or cannot be read.
+--feature is rejected if one differs, and warns if one cannot be read."""
 
 
 def main(argv: Sequence[str] | None = None) -> int:
@@ -61,9 +65,9 @@ def main(argv: Sequence[str] | None = None) -> int:
         admin_class = FeaturesAdmin
         if command is not _describe:
             # Only an update needs this client, which is slower to import.
-            from kafkaproto.client.min_isr_reader import MinIsrAdmin
+            from kafkaproto.tools.kafka.feature_updates import UpdateAdmin
 
-            admin_class = MinIsrAdmin
+            admin_class = UpdateAdmin
 
         # Invalid levels are reported before anything is read or sent.
         select_levels: Callable[[argparse.Namespace], dict[str, int]] | None = arguments.select_levels
@@ -245,7 +249,7 @@ def _check_not_empty(levels: dict[str, int], verb: str) -> None:
         raise ToolError(f"there is no feature to {verb}: give at least one")
 
 
-async def _update(admin: MinIsrAdmin, arguments: argparse.Namespace) -> int:
+async def _update(admin: UpdateAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.feature_updates import update_features
 
     return await update_features(admin, arguments, TOOL)

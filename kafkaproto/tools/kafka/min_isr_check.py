@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import shlex
+from collections.abc import Mapping
 
 from kafkaproto.client.errors import GuardError
 from kafkaproto.client.min_isr_reader import MinIsrAdmin, MinIsrReading
@@ -12,14 +13,24 @@ from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, MinIsrChange
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
 from kafkaproto.tools.connection_options import format_connection_options
 from kafkaproto.tools.output_format import format_ids
-from kafkaproto.tools.runner import print_error
 
 _ENABLING = f"enabling {ELIGIBLE_LEADER_REPLICAS_VERSION}"
 _PLACEHOLDER = "VALUE"
 
 
-async def check_min_isr(admin: MinIsrAdmin, arguments: argparse.Namespace, tool: str) -> None:
-    """Raise ``GuardError`` if enabling the feature lowers a topic's value, or may without a cluster-wide value."""
+class MinIsrError(GuardError):
+    """The update may lower min.insync.replicas. ``other_command`` finalizes the other features, if any would change."""
+
+    def __init__(self, reason: str, other_command: str | None) -> None:
+        super().__init__(reason)
+        self.other_command = other_command
+
+
+async def check_min_isr(admin: MinIsrAdmin, arguments: argparse.Namespace, levels: Mapping[str, int]) -> None:
+    """Raise `MinIsrError` unless enabling the feature is known to lower no topic's value.
+
+    ``levels`` are those that the request would have.
+    """
     features = await admin.describe_features()
     is_enabled = features.finalized_features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
     # The cluster itself rejects a feature that one of its nodes lacks.
@@ -30,11 +41,22 @@ async def check_min_isr(admin: MinIsrAdmin, arguments: argparse.Namespace, tool:
         return
 
     if reading.change is not None and reading.change.lowers:
-        raise GuardError(_describe_fall(reading.change, arguments))
-    if not reading.is_cluster_wide:
-        raise GuardError(_describe_doubt(reading, arguments))
-    # With a cluster-wide value, only a higher dynamic value of a single broker could be lost.
-    print_error(tool, f"warning: cannot check whether {_ENABLING} lowers {MIN_INSYNC_REPLICAS}: {reading.failure}")
+        reason = _describe_fall(reading.change, arguments)
+    else:
+        reason = _describe_doubt(reading, arguments)
+    raise MinIsrError(reason, _format_other_command(levels, features.finalized_features, arguments))
+
+
+def _format_other_command(
+    levels: Mapping[str, int], finalized: Mapping[str, int], arguments: argparse.Namespace
+) -> str | None:
+    options = []
+    for name, level in levels.items():
+        if name != ELIGIBLE_LEADER_REPLICAS_VERSION and level > finalized.get(name, 0):
+            options += ["--feature", f"{name}={level}"]
+    if not options:
+        return None
+    return shlex.join(["kafka-features", *format_connection_options(arguments), "upgrade", *options])
 
 
 def _describe_fall(change: MinIsrChange, arguments: argparse.Namespace) -> str:
@@ -53,15 +75,30 @@ def _describe_fall(change: MinIsrChange, arguments: argparse.Namespace) -> str:
 
 def _describe_doubt(reading: MinIsrReading, arguments: argparse.Namespace) -> str:
     values = "" if reading.change is None else f" ({_describe_values(reading.change)})"
-    placeholder = (
-        "" if _find_highest_value(reading.change) is not None else f" with that value in place of {_PLACEHOLDER}"
-    )
     return (
-        f"Nothing was sent, since {_ENABLING} may lower {MIN_INSYNC_REPLICAS}{values} to the active controller's "
-        f"static value, and a value cannot be read: {str(reading.failure).rstrip('. ')}. "
-        "The update goes on once it can read a cluster-wide value, which needs DESCRIBE_CONFIGS permission on the "
-        f"cluster. To set the value that the brokers use, run this{placeholder}: "
-        f"{_format_command(reading.change, arguments)}"
+        f"Nothing was sent, since {_ENABLING} may lower {MIN_INSYNC_REPLICAS}{values}, and a value cannot be read: "
+        f"{str(reading.failure).rstrip('. ')}. {_advise_on_doubt(reading, arguments)}"
+    )
+
+
+def _advise_on_doubt(reading: MinIsrReading, arguments: argparse.Namespace) -> str:
+    if reading.has_dynamic_values:
+        is_known = _find_highest_value(reading.change) is not None
+        placeholder = "" if is_known else f" with that value in place of {_PLACEHOLDER}"
+        return (
+            "Without a cluster-wide value, Kafka takes the active controller's static value. "
+            f"To set the value that the brokers use, run this{placeholder}: "
+            f"{_format_command(reading.change, arguments)}"
+        )
+    if arguments.bootstrap_server is None:
+        return (
+            "Repeat the command with --bootstrap-server, which needs DESCRIBE_CONFIGS permission on the cluster, but "
+            "not CLUSTER_ACTION."
+        )
+    return (
+        "With --bootstrap-server, each registered broker must respond, and the command needs DESCRIBE_CONFIGS "
+        "permission on the cluster. For a broker that stays down, use --bootstrap-controller, which needs "
+        "CLUSTER_ACTION."
     )
 
 

@@ -10,6 +10,7 @@ from kafkaproto.kraft.controller_rules.release_changes import FEATURE_EFFECTS, F
 from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.protocol.releases import (
     ELIGIBLE_LEADER_REPLICAS_VERSION,
+    KRAFT_VERSION,
     RELEASES,
     format_level,
     release_facts,
@@ -33,6 +34,9 @@ def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
 
 def _is_whole_release(situation: Situation, version: str, updates: Sequence[Update]) -> bool:
     """Return whether ``upgrade --release-version`` would change exactly the levels of these updates."""
+    if KRAFT_VERSION in _get_levels_by_feature(updates):
+        # That form leaves the feature out if the tool cannot read the addresses that the plan has verified.
+        return False
     release_levels = upgrade_levels(version)
     changed_levels = {name: level for name, level in release_levels.items() if level != situation.get_level(name)}
     return changed_levels == _get_levels_by_feature(updates)

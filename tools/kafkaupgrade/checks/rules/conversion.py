@@ -11,13 +11,14 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from kafkaproto.common.constants import STATIC_VOTERS
-from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS
+from kafkaproto.config.node_listeners import ADVERTISED
 from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
-from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
-from kafkaproto.protocol.addresses import Address, is_same_address
+from kafkaproto.kraft.diagnosis.advice import Advice
+from kafkaproto.kraft.diagnosis.conversion import AddressMismatch, find_mismatch
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import KRAFT_VERSION, is_since
 from kafkaupgrade.checks.findings import Finding, Severity, Status, report_unknown, report_unknown_setting, rule
-from kafkaupgrade.checks.rules.addresses import Listing, find_listings
+from kafkaupgrade.checks.rules.addresses import find_listings
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.node_settings import (
     read_advertised_address,
@@ -46,8 +47,8 @@ def conversion_is_requested(situation: Situation) -> Iterator[Finding]:
         return
 
     text = (
-        "Finalize as the plan says: `kafka-features upgrade --release-version` would make this static quorum "
-        "dynamic for good, even if it fails."
+        "Finalize as the plan says: `kafka-features upgrade --release-version` can make this static quorum "
+        "dynamic for good, and Kafka's own tool checks no address first."
     )
     if situation.is_strimzi:
         text += " Strimzi supports only static quorums."
@@ -121,11 +122,9 @@ def _verify_endpoint(situation: Situation, member: Member) -> Iterator[Finding]:
     listings = find_listings(situation, member.node_id)
     if not listings:
         yield report_unknown("the listed address", Unknown(f"no known {STATIC_VOTERS} has it"), member.node_id)
-    for listing in listings:
-        for address in own_addresses:
-            if address.is_wildcard or not is_same_address(address, listing.address):
-                yield _report_mismatch(member, address, listing)
-                return
+    mismatch = find_mismatch(member.node_id, own_addresses, listings)
+    if mismatch is not None:
+        yield _report_mismatch(member, mismatch)
 
 
 def _find_registered_address(member: Member) -> Address | None:
@@ -138,28 +137,10 @@ def _find_registered_address(member: Member) -> Address | None:
     return None
 
 
-def _report_mismatch(member: Member, advertised: Address, listing: Listing) -> Finding:
-    owner_id, listed = listing
-    if advertised.is_wildcard:
-        claim = f"listens on {advertised} and so advertises a name that Kafka derives"
-    else:
-        claim = f"advertises {advertised}"
-    text = (
-        f"Voter {member.node_id} {claim}, but {STATIC_VOTERS} of node {owner_id} has {listed}. A dynamic quorum would "
-        "use the advertised address, and may fail at the next restart or leader change."
-    )
-    return Finding(Severity.HAZARD, text, _advise_on_mismatch(member, listed), node_ids=(member.node_id,))
-
-
-def _advise_on_mismatch(member: Member, listed: Address) -> Advice:
-    if listed.is_wildcard:
-        return Advice.of(f"before converting, give it a routable host in {STATIC_VOTERS}")
+def _report_mismatch(member: Member, mismatch: AddressMismatch) -> Finding:
     listener = read_listener_name(member.config.next)
-    name = "NAME" if isinstance(listener, Unknown) else listener
-    remedy = (
-        f"before converting, and {AFTER_STOP_GATE}, restart it on 3.9 or later with {name}://{listed} in {ADVERTISED}"
+    advice = mismatch.advise(
+        None if isinstance(listener, Unknown) else listener,
+        advertises_bound_address=member.broker is None and read_setting(member.config.next, ADVERTISED) == "",
     )
-    if member.broker is None and read_setting(member.config.next, ADVERTISED) == "":
-        # Without that setting, a controller advertises the address that it listens on.
-        remedy += f", or in {LISTENERS} if its container image is Apache's or Confluent's, which may reject the former"
-    return Advice.of(remedy)
+    return Finding(Severity.HAZARD, mismatch.describe(), advice, node_ids=(member.node_id,))

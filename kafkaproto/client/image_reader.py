@@ -1,0 +1,44 @@
+"""Reads a cluster's metadata log for the checks of a command."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from kafkaproto.client.cluster_description import BROKERS
+from kafkaproto.client.controller_lookup import ControllerLookup
+from kafkaproto.client.errors import ClientError
+from kafkaproto.client.observer import MetadataObserver
+
+if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
+
+
+class ImageReader(ControllerLookup):
+    """An admin client for one command, whose checks share one reading of the metadata log."""
+
+    _image: Image | None = None
+
+    async def _read_image(self) -> Image:
+        """Return the image of the log. Fetching it needs CLUSTER_ACTION permission, and access to the controllers."""
+        # These modules are slow to import, and most commands do not need them.
+        from kafkaproto.client.remote_log import ImageConsumer
+        from kafkaproto.kraft.log_reading.errors import LoadError
+        from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
+
+        if self._image is not None:
+            return self._image
+        if self._endpoint_type == BROKERS:
+            # The controllers are often out of reach for a client of the brokers, so retries would only delay it.
+            observer = await self.make_observer(replace(self._config, retries=0))
+        else:
+            observer = MetadataObserver(**self._build_client_arguments())
+
+        consumer = ImageConsumer(Path("the metadata log"), self._schema_set, report=None, unknown=UnknownRecords())
+        async with observer:
+            try:
+                self._image = (await consumer.catch_up(observer)).image
+            except LoadError as error:
+                raise ClientError(str(error)) from error
+        return self._image
