@@ -41,8 +41,7 @@ async def check_conversion(admin: VoterAddressAdmin, arguments: argparse.Namespa
         f"{KRAFT_VERSION} is left out, since {reason}",
         *mismatches,
         f"a static quorum stays static; {KEEP_VOTERS_ADVICE}",
-        "no upgrade needs a dynamic quorum; to get one, make sure that each voter advertises its listed address, and "
-        f"run upgrade --feature {KRAFT_VERSION}=1",
+        f"no upgrade needs a dynamic quorum; once the addresses are right, --feature {KRAFT_VERSION}=1 converts it",
     )
     return ConversionDecision(is_left_out=True, warnings=warnings)
 

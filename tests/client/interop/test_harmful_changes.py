@@ -3,6 +3,7 @@
 from kafkaproto.client import ConfigResourceType, Resource
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.uuids import uuid_to_text
+from mockcontroller.real_kafka.process import reserve_port
 from tests.support.commands.command_lines import run_line
 from tests.support.real_kafka.nodes import RealBroker, add_stale_registration, wait_until
 from tests.support.real_kafka.real_quorum import RealQuorum
@@ -46,6 +47,42 @@ def test_voter_is_removed_only_if_a_live_majority_remains(tmp_path):
 
         assert remove(quorum.active()).code == 0
         assert len(describe_quorum(quorum.bootstrap).voters) == 1
+
+
+def test_static_quorum_becomes_dynamic_only_once_each_voter_advertises_its_listed_address(tmp_path):
+    unusable = f"localhost:{reserve_port()}"
+    properties = {"advertised.listeners": f"CONTROLLER://{unusable}"}
+    with (
+        RealQuorum(NEWEST, (1, 2, 3), metadata_version="4.1", properties=properties, folder=tmp_path) as quorum,
+        RealBroker(quorum.active(), node_id=9) as broker,
+    ):
+        connections = (f"--bootstrap-controller {quorum.bootstrap}", f"--bootstrap-server {broker.bootstrap}")
+
+        def upgrade(connection, options):
+            return run_line(f"kafka-features {connection} upgrade {options}")
+
+        for connection in connections:
+            code, out, _ = upgrade(connection, "--feature kraft.version=1")
+            assert code == 1
+            for node in quorum.controllers:
+                assert f"Voter {node.node_id} advertises {unusable}" in out
+
+            code, out, err = upgrade(connection, "--release-version 4.4")
+            assert code == 0
+            assert "metadata.version was upgraded" in out
+            assert "kraft.version is left out" in err
+        assert not describe_quorum(quorum.bootstrap).is_dynamic
+
+        for node in quorum.controllers:
+            node.kill()
+            node.restart(properties={"advertised.listeners": f"CONTROLLER://{node.bootstrap}"})
+        # Kafka rejects the level until each voter has reported to the leader.
+        wait_until(lambda: upgrade(connections[1], "--release-version 4.4 --dry-run").code == 0, "Kafka accepts it")
+        code, _, err = upgrade(connections[1], "--release-version 4.4 --dry-run")
+        assert (code, err) == (0, "")
+        code, _, err = upgrade(connections[0], "--release-version 4.4")
+        assert (code, err) == (0, "")
+        assert describe_quorum(quorum.bootstrap).is_dynamic
 
 
 def test_only_a_stopped_observer_is_decommissioned_even_if_a_broker_has_its_id(make_real_controller):

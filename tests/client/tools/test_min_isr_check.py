@@ -18,6 +18,7 @@ pytestmark = pytest.mark.usefixtures("short_guard_waits")
 MIN_ISR = "min.insync.replicas"
 CLUSTER_WIDE = ""
 EACH_BROKER_HAS_2 = {"1": 2, "2": 2, "3": 2}
+NO_FETCH_PERMISSION = "Fetch error=CLUSTER_AUTHORIZATION_FAILED times=always"
 
 either_bootstrap = pytest.mark.parametrize("through", ["--bootstrap-controller", "--bootstrap-server"])
 
@@ -150,12 +151,43 @@ def test_broker_that_is_down_needs_a_cluster_wide_value(through):
         assert upgrade(mock, through).code == 0
 
 
-def test_unreadable_log_needs_a_cluster_wide_value():
-    with running_brokers({}, fault="Fetch error=CLUSTER_AUTHORIZATION_FAILED times=always") as mock:
-        run_printed_command(expect_rejection(mock, "--bootstrap-controller"))
-        code, _, err = upgrade(mock, "--bootstrap-controller")
-    assert code == 0
-    assert "warning: cannot check whether enabling eligible.leader.replicas.version lowers" in err
+@pytest.mark.parametrize("dynamic_values", [{}, {CLUSTER_WIDE: 1, **EACH_BROKER_HAS_2}])
+def test_unreadable_log_leads_to_the_brokers(dynamic_values):
+    with running_brokers(dynamic_values, fault=NO_FETCH_PERMISSION) as mock:
+        reason = expect_rejection(mock, "--bootstrap-controller")
+        assert "Repeat the command with --bootstrap-server" in reason
+        assert expect_rejection(mock, "--bootstrap-controller", "--release-version 4.4 --dry-run") == reason
+
+        if dynamic_values:
+            run_printed_command(expect_rejection(mock, "--bootstrap-server"))
+        assert_upgrades(mock, "--bootstrap-server")
+        assert read_effective_value(mock) == max(dynamic_values.values(), default=1)
+
+
+def test_unreadable_dynamic_value_is_rejected_beside_a_cluster_wide_value():
+    with running_brokers({CLUSTER_WIDE: 1, "3": 2}, fault=NO_FETCH_PERMISSION) as mock:
+        mock.kill(3)
+        assert "unknown on broker 3" in expect_rejection(mock, "--bootstrap-server")
+
+
+def test_dynamic_value_of_a_broker_that_is_down_is_read_from_the_log():
+    with running_brokers({CLUSTER_WIDE: 1, "3": 2}) as mock:
+        mock.kill(3)
+        assert "2 on broker 3) to 1" in expect_rejection(mock, "--bootstrap-server")
+
+
+@pytest.mark.parametrize("quorum", ["dynamic", "static"])
+def test_rejection_prints_the_command_for_the_other_features(quorum):
+    fault = [NO_FETCH_PERMISSION, "DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"]
+    with running_brokers({}, fault=fault, quorum=quorum) as mock:
+        err = upgrade(mock, "--bootstrap-controller").err
+        code, out, _ = run_line(err[err.index("run: kafka-features") :].removeprefix("run: "))
+        assert code == 0
+        assert "metadata.version was upgraded" in out
+        assert "eligible" not in out
+        # The addresses are unreadable, so the printed command must not convert the quorum either.
+        assert "kraft.version" not in out
+        assert "other features" not in upgrade(mock, "--bootstrap-controller").err
 
 
 def test_configs_are_read_only_once_the_broker_has_caught_up():
