@@ -75,7 +75,13 @@ def test_static_quorum_becomes_dynamic_only_once_each_voter_advertises_its_liste
 
         for node in quorum.controllers:
             node.kill()
-            node.restart(properties={"advertised.listeners": f"CONTROLLER://{node.bootstrap}"})
+        for node in quorum.controllers:
+            # The last line for a key wins.
+            correction = f"advertised.listeners=CONTROLLER://{node.bootstrap}\n"
+            node.config_file.write_text(node.config_file.read_text() + correction)
+            node.launch()
+        for node in quorum.controllers:
+            node.wait_until_ready()
         # Kafka rejects the level until each voter has reported to the leader.
         wait_until(lambda: upgrade(connections[1], "--release-version 4.4 --dry-run").code == 0, "Kafka accepts it")
         code, _, err = upgrade(connections[1], "--release-version 4.4 --dry-run")

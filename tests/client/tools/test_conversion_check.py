@@ -103,8 +103,8 @@ def test_unreadable_addresses_convert_only_if_kraft_version_is_named(through):
 
 def test_dynamic_quorum_is_not_checked():
     with running_quorum(quorum="dynamic") as mock:
-        list_another_address(mock)
-        code, _, err = upgrade(mock, RELEASE)
+        mock.kill(3)
+        code, _, err = upgrade(mock, FEATURE)
     assert (code, err) == (0, "")
 
 

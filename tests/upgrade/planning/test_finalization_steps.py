@@ -33,7 +33,7 @@ def test_static_quorum_is_not_converted_by_default():
     unrequested = plan(facts, version="4.2")
     assert "kraft.version" not in list_features(unrequested)
     assert "--release-version" not in unrequested.steps[-1].command
-    assert "would make this static quorum dynamic" in unrequested.warnings[0].text
+    assert "can make this static quorum dynamic" in unrequested.warnings[0].text
 
 
 def test_static_quorum_is_converted_on_request_with_or_without_an_upgrade():
