@@ -108,7 +108,10 @@ def test_dynamic_quorum_is_not_checked():
     assert (code, err) == (0, "")
 
 
-def test_release_that_cannot_convert_is_not_checked():
+@pytest.mark.parametrize(("options", "code"), [(FEATURE, 1), ("--release-version 4.0", 0)])
+def test_release_that_cannot_convert_is_not_checked(options, code):
     with running_quorum(nodes="1=4.0,2=4.0,3=4.0", metadata_version="3.9") as mock:
         list_another_address(mock)
-        assert "the quorum is still static" in upgrade(mock, FEATURE).err
+        result = upgrade(mock, options)
+    assert result.code == code
+    assert "the quorum is still static" in result.err

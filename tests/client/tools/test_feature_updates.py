@@ -3,7 +3,7 @@
 import pytest
 
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.messages import DescribeQuorumResponse, UpdateFeaturesResponse
+from kafkaproto.messages import DescribeClusterResponse, DescribeQuorumResponse, UpdateFeaturesResponse
 from kafkaproto.messages.describe_quorum_response import PartitionData, ReplicaState, TopicData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -60,6 +60,7 @@ def test_accepted_kraft_version_is_not_reported_as_upgraded_without_a_dynamic_qu
     """
     apis = {**BROKER_APIS, ApiKey.DESCRIBE_QUORUM: (0, 2), ApiKey.UPDATE_FEATURES: (0, 2)}
     handlers = {ApiKey.DESCRIBE_QUORUM: quorum, ApiKey.UPDATE_FEATURES: UpdateFeaturesResponse()}
+    handlers[ApiKey.DESCRIBE_CLUSTER] = DescribeClusterResponse(error_code=ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
     with serve_over_tcp(ScriptedNode(apis=apis, handlers=handlers)) as (address,):
         result = run(main, "--bootstrap-server", address, "upgrade", option)
     assert result.code == code

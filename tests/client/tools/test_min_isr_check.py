@@ -176,10 +176,9 @@ def test_dynamic_value_of_a_broker_that_is_down_is_read_from_the_log():
         assert "2 on broker 3) to 1" in expect_rejection(mock, "--bootstrap-server")
 
 
-@pytest.mark.parametrize("quorum", ["dynamic", "static"])
-def test_rejection_prints_the_command_for_the_other_features(quorum):
+def test_rejection_prints_the_command_for_the_other_features():
     fault = [NO_FETCH_PERMISSION, "DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"]
-    with running_brokers({}, fault=fault, quorum=quorum) as mock:
+    with running_brokers({}, fault=fault, quorum="static") as mock:
         err = upgrade(mock, "--bootstrap-controller").err
         code, out, _ = run_line(err[err.index("run: kafka-features") :].removeprefix("run: "))
         assert code == 0

@@ -34,9 +34,8 @@ def test_unchanged_value_is_set_cluster_wide_only_if_kafka_features_could_not_re
     facts = build_cluster("4.0", brokers=(4,))
     from_file = facts.with_static_configs({4: replace(facts.get_static_config(4), is_from_file=True)})
     separate_settings = replace(facts, connection=Connection(broker_options=("--command-config", "brokers.properties")))
-    without_log = replace(facts, log=UNREADABLE, connection=Connection(options=("--bootstrap-controller", "c:9093")))
-    clusters = (facts, from_file, separate_settings, without_log)
-    assert [min_isr.compare_min_isr(build_situation(each, target="4.1")).pin for each in clusters] == [None, 1, 1, 1]
+    clusters = (facts, from_file, separate_settings)
+    assert [min_isr.compare_min_isr(build_situation(each, target="4.1")).pin for each in clusters] == [None, 1, 1]
 
 
 def test_apply_does_not_set_an_unchanged_value_for_the_sake_of_kafka_features():

@@ -86,12 +86,9 @@ def compare_min_isr(situation: Situation) -> MinIsr:
 def _can_tool_read_values(situation: Situation) -> bool:
     """Return whether ``kafka-features`` can read what the planner has. If not, it asks for a cluster-wide value.
 
-    That tool has neither the nodes' files, nor separate client settings for brokers and controllers. Through the
-    controllers, it finds the brokers only in the metadata log.
+    That tool has neither the nodes' files, nor separate client settings for brokers and controllers.
     """
     connection = situation.facts.connection
-    if "--bootstrap-controller" in connection.options and isinstance(situation.facts.log, Unknown):
-        return False
     has_same_settings = _find_config_file(connection.broker_options) == _find_config_file(connection.controller_options)
     members = (*situation.broker_members, *situation.voting_members)
     return has_same_settings and not any(member.config.is_from_file for member in members)
