@@ -1,7 +1,7 @@
 """The rule for making a static quorum dynamic: each voter must advertise the address at which the nodes list it.
 
-A static quorum dials the addresses in ``controller.quorum.voters``, so a wrong advertised address does no harm. The
-conversion replaces them with the advertised ones, and cannot be undone.
+A static quorum dials the addresses in ``controller.quorum.voters``, so a wrong advertised address can go unnoticed.
+The conversion replaces them with the advertised ones, and cannot be undone.
 """
 
 from __future__ import annotations

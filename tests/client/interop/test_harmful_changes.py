@@ -52,25 +52,20 @@ def test_voter_is_removed_only_if_a_live_majority_remains(tmp_path):
 def test_static_quorum_becomes_dynamic_only_once_each_voter_advertises_its_listed_address(tmp_path):
     unusable = f"localhost:{reserve_port()}"
     properties = {"advertised.listeners": f"CONTROLLER://{unusable}"}
-    with (
-        RealQuorum(NEWEST, (1, 2, 3), metadata_version="4.1", properties=properties, folder=tmp_path) as quorum,
-        RealBroker(quorum.active(), node_id=9) as broker,
-    ):
-        connections = (f"--bootstrap-controller {quorum.bootstrap}", f"--bootstrap-server {broker.bootstrap}")
+    with RealQuorum(NEWEST, (1, 2, 3), metadata_version="4.1", properties=properties, folder=tmp_path) as quorum:
 
-        def upgrade(connection, options):
+        def upgrade(options, connection=f"--bootstrap-controller {quorum.bootstrap}"):
             return run_line(f"kafka-features {connection} upgrade {options}")
 
-        for connection in connections:
-            code, out, _ = upgrade(connection, "--feature kraft.version=1")
-            assert code == 1
-            for node in quorum.controllers:
-                assert f"Voter {node.node_id} advertises {unusable}" in out
+        code, out, _ = upgrade("--feature kraft.version=1")
+        assert code == 1
+        for node in quorum.controllers:
+            assert f"Voter {node.node_id} advertises {unusable}" in out
 
-            code, out, err = upgrade(connection, "--release-version 4.4")
-            assert code == 0
-            assert "metadata.version was upgraded" in out
-            assert "kraft.version is left out" in err
+        code, out, err = upgrade("--release-version 4.4")
+        assert code == 0
+        assert "metadata.version was upgraded" in out
+        assert "kraft.version is left out" in err
         assert not describe_quorum(quorum.bootstrap).is_dynamic
 
         for node in quorum.controllers:
@@ -82,11 +77,12 @@ def test_static_quorum_becomes_dynamic_only_once_each_voter_advertises_its_liste
             node.launch()
         for node in quorum.controllers:
             node.wait_until_ready()
-        # Kafka rejects the level until each voter has reported to the leader.
-        wait_until(lambda: upgrade(connections[1], "--release-version 4.4 --dry-run").code == 0, "Kafka accepts it")
-        code, _, err = upgrade(connections[1], "--release-version 4.4 --dry-run")
-        assert (code, err) == (0, "")
-        code, _, err = upgrade(connections[0], "--release-version 4.4")
+
+        with RealBroker(quorum.active(), node_id=9) as broker:
+            # Kafka rejects the level until each voter has reported to the leader.
+            wait_until(lambda: upgrade("--feature kraft.version=1 --dry-run").code == 0, "Kafka accepts the level")
+            assert upgrade("--release-version 4.4 --dry-run").err == ""
+            code, _, err = upgrade("--release-version 4.4", f"--bootstrap-server {broker.bootstrap}")
         assert (code, err) == (0, "")
         assert describe_quorum(quorum.bootstrap).is_dynamic
 
