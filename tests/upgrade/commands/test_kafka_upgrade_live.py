@@ -25,6 +25,7 @@ from kafkaproto.messages import (
     AccessControlEntryRecord,
 )
 from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata_quorum
+from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade import Goal, check_cluster, inspect_cluster
 from mockcontroller import running, running_cluster
 from tests.support.kraft.contexts import RANGES_4_0, build_broker, build_controller
@@ -63,8 +64,9 @@ def predict_then_upgrade(cluster, *, is_rejected):
     """Check whether the planner predicts a rejection, and that the upgrade itself has the same result."""
     facts = inspect_cluster(bootstrap_controllers=cluster.bootstrap)
     assert bool(check_cluster(facts, Goal(release_version="4.4", predicts_kafka=True)).blockers) is is_rejected
-    upgrade = ["--bootstrap-controller", cluster.bootstrap, "upgrade", "--release-version", "4.4"]
-    assert kafka_features.main(upgrade) == int(is_rejected)
+    # With --release-version, this project's tool would leave kraft.version out, unlike Kafka's.
+    features = [f"--feature={name}={level}" for name, level in upgrade_levels("4.4").items()]
+    assert kafka_features.main(["--bootstrap-controller", cluster.bootstrap, "upgrade", *features]) == int(is_rejected)
 
 
 def test_static_voter_that_never_ran_blocks_kraft_version():

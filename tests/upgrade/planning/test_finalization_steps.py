@@ -6,6 +6,8 @@ Voter N listens on cN:9093.
 An `Unknown` fact is ``inherent`` if the planner's input does not show it, as opposed to a failed read.
 """
 
+from dataclasses import replace
+
 import pytest
 
 from kafkaproto.kraft.metadata.registrations import Endpoint
@@ -34,6 +36,13 @@ def test_static_quorum_is_not_converted_by_default():
     assert "kraft.version" not in list_features(unrequested)
     assert "--release-version" not in unrequested.steps[-1].command
     assert "can make this static quorum dynamic" in unrequested.warnings[0].text
+
+
+def test_conversion_names_kraft_version_if_kafka_features_could_not_read_the_addresses():
+    facts = build_cluster("4.2", dynamic=False, level="4.1")
+    from_file = facts.with_static_configs({1: replace(facts.get_static_config(1), is_from_file=True)})
+    assert "--release-version" in plan(facts, version="4.2", dynamic_quorum=True).steps[-1].command
+    assert "--feature kraft.version=1" in plan(from_file, version="4.2", dynamic_quorum=True).steps[-1].command
 
 
 def test_static_quorum_is_converted_on_request_with_or_without_an_upgrade():

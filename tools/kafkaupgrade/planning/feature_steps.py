@@ -17,6 +17,7 @@ from kafkaproto.protocol.releases import (
 )
 from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade.checks.finalization import find_obstacles, select_downgrades
+from kafkaupgrade.checks.rules.min_isr import can_tool_read_configs
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.steps import Phase, Step
 
@@ -34,8 +35,8 @@ def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
 
 def _is_whole_release(situation: Situation, version: str, updates: Sequence[Update]) -> bool:
     """Return whether ``upgrade --release-version`` would change exactly the levels of these updates."""
-    if KRAFT_VERSION in _get_levels_by_feature(updates):
-        # That form leaves the feature out if the tool cannot read the addresses that the plan has verified.
+    if KRAFT_VERSION in _get_levels_by_feature(updates) and not can_tool_read_configs(situation):
+        # That form leaves the feature out if the tool cannot verify the voters' addresses itself.
         return False
     release_levels = upgrade_levels(version)
     changed_levels = {name: level for name, level in release_levels.items() if level != situation.get_level(name)}
