@@ -42,6 +42,7 @@ CONTROLLER_ENDPOINTS: Final = 2
 PROCESS_ROLES = "process.roles"
 STATIC_VOTERS = "controller.quorum.voters"
 QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
+AUTO_JOIN = "controller.quorum.auto.join.enable"
 PRINCIPAL_MAPPING_RULES = "ssl.principal.mapping.rules"
 MIN_INSYNC_REPLICAS = "min.insync.replicas"
 LISTENER_PREFIX = "listener.name."

@@ -2,8 +2,8 @@
 
 import pytest
 
+from kafkaproto.common.constants import AUTO_JOIN
 from kafkaupgrade import check_health, check_stop
-from kafkaupgrade.checks.notes.auto_join import AUTO_JOIN
 from kafkaupgrade.checks.rules.node_files import files_keep_roles
 from kafkaupgrade.facts.members import find_release_ranges
 from tests.support.upgrade.clusters import (

@@ -5,12 +5,11 @@ from typing import NamedTuple
 
 import pytest
 
-from kafkaproto.common.constants import TRANSACTIONS_TOPIC, ConfigResourceType
+from kafkaproto.common.constants import AUTO_JOIN, TRANSACTIONS_TOPIC, ConfigResourceType
 from kafkaproto.kraft.controller_rules import release_changes
 from kafkaproto.kraft.metadata.configs import ALL_BROKERS, Resource
 from kafkaproto.protocol.releases import LAST_TESTED_PATCHES
 from kafkaupgrade.checks.findings import Severity
-from kafkaupgrade.checks.notes.auto_join import AUTO_JOIN
 from kafkaupgrade.checks.notes.table import NOTICES
 from kafkaupgrade.checks.rules.release_notes import release_notes_are_heeded
 from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig

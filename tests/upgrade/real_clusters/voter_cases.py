@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from functools import partial
 
-from kafkaupgrade.checks.notes.auto_join import AUTO_JOIN
+from kafkaproto.common.constants import AUTO_JOIN
 
 from .node import BROKER, COMBINED, CONTROLLER, MIN_ISR, VOTERS
 from .planner import ERROR, ask_to_stop, request_report, run_planner

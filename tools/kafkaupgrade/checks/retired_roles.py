@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-from kafkaproto.common.constants import PROCESS_ROLES, STATIC_VOTERS
+from kafkaproto.common.constants import AUTO_JOIN, PROCESS_ROLES, STATIC_VOTERS
 from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaproto.kraft.diagnosis.blockers import advise_unregistering
 from kafkaproto.protocol.releases import is_since
 from kafkaupgrade.checks.departures import advise_on_departure
-from kafkaupgrade.checks.notes.auto_join import AUTO_JOIN, may_join
+from kafkaupgrade.checks.notes.auto_join import may_join
 from kafkaupgrade.facts.members import Member, find_release
 from kafkaupgrade.facts.node_settings import is_controller_only, read_roles
 from kafkaupgrade.facts.situation import Situation

@@ -8,12 +8,12 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.config.node_listeners import split_list
+from kafkaproto.kraft.diagnosis.leader_search import ACCEPT_BOOTSTRAP_SERVERS
 from kafkaproto.tools.arguments import int32
 from kafkaproto.tools.runner import ToolError, apply_connection_options, read_config
 from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.terminal import print_message
 from kafkaupgrade.facts.gate_terms import (
-    ACCEPT_BOOTSTRAP_SERVERS,
     DEFAULT_STATE_FILE,
     KEEP_RECORDS,
     ONLY_LEVELS,

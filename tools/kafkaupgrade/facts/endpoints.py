@@ -4,14 +4,13 @@ from __future__ import annotations
 
 import ipaddress
 import re
-import socket
 from collections.abc import Mapping
-from contextlib import suppress
 
 from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError
 from kafkaproto.kraft.metadata.registrations import Endpoint
+from kafkaproto.protocol.address_spelling import normalize_host
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.unknown import Unknown
@@ -61,22 +60,6 @@ def list_endpoints(member: Member) -> dict[str, Endpoint]:
             if name not in endpoints or not Address(endpoint.host, endpoint.port).is_wildcard:
                 endpoints[name] = endpoint
     return endpoints
-
-
-def normalize_address(host: str, port: int) -> Address:
-    """Return an address that equals each other spelling of it."""
-    return Address(normalize_host(host), port)
-
-
-def normalize_host(host: str) -> str:
-    """Return one spelling for each name and address."""
-    with suppress(ValueError):
-        address = ipaddress.IPv6Address(host)
-        return str(address.ipv4_mapped or address)
-    with suppress(OSError, ValueError):
-        # This also reads short forms such as 127.1.
-        return socket.inet_ntoa(socket.inet_aton(host))
-    return host.lower().removesuffix(".")
 
 
 def is_address(host: str) -> bool:

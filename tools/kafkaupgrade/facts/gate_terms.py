@@ -15,7 +15,6 @@ LEADER_WAIT_S = 10.0
 DEFAULT_WAIT_S = 600
 """How long the gates of a plan wait."""
 
-ACCEPT_BOOTSTRAP_SERVERS = "--accept-bootstrap-servers"
 ONLY_LISTENER = "--only-listener"
 ONLY_LEVELS = "--only-levels"
 KEEP_RECORDS = "--keep-records"

@@ -9,8 +9,9 @@ from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError
 from kafkaproto.kraft.metadata.registrations import Endpoint
+from kafkaproto.protocol.address_spelling import normalize_address
 from kafkaproto.protocol.addresses import Address
-from kafkaupgrade.facts.endpoints import list_described_values, list_endpoints, normalize_address
+from kafkaupgrade.facts.endpoints import list_described_values, list_endpoints
 from kafkaupgrade.facts.members import Member
 
 UNCONFIRMED_ID = "a broker shows its id only to a client with DESCRIBE_CONFIGS"

@@ -12,11 +12,11 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.client.node_configs import confirm_node_id
 from kafkaproto.client.pool import ConnectionPool
 from kafkaproto.common.command_options import CONNECT_TO
+from kafkaproto.protocol.address_spelling import normalize_address
 from kafkaproto.protocol.addresses import AddressMap
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.sets import SchemaSet
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.endpoints import normalize_address
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.service import ListenerAttempt

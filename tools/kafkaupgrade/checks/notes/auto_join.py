@@ -8,11 +8,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
+from kafkaproto.common.constants import AUTO_JOIN
 from kafkaupgrade.checks.notes.conditions import NodeConfig, equals
 from kafkaupgrade.checks.notes.notice import NODE, Evidence, Scope, Subject
 from kafkaupgrade.facts.members import Member
 
-AUTO_JOIN = "controller.quorum.auto.join.enable"
 _ENABLED = NodeConfig(AUTO_JOIN, equals("true"))
 
 

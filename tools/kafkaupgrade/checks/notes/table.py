@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kafkaproto.common.constants import TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import AUTO_JOIN, TRANSACTIONS_TOPIC
 from kafkaproto.kraft.controller_rules.release_changes import JWKS_URL
 from kafkaupgrade.checks.notes import authentication, auto_join, conditions, request_logging
 from kafkaupgrade.checks.notes.conditions import NodeConfig, TopicConfig, equals
@@ -54,7 +54,7 @@ NOTICES: Mapping[str, Notice] = {
     ),
     "auto-join": Notice(
         "4.2",
-        f"With {auto_join.AUTO_JOIN}=true, a controller that does not vote becomes a voter of a "
+        f"With {AUTO_JOIN}=true, a controller that does not vote becomes a voter of a "
         "dynamic quorum by itself. The plan does not count it in the majority. To keep it out, restart it with false.",
         source="KIP-853",
         role=Role.CONTROLLER,
@@ -183,7 +183,7 @@ NOTICES: Mapping[str, Notice] = {
     ),
     "auto-join-after-removal": Notice(
         "4.2",
-        f"With {auto_join.AUTO_JOIN}=true, a removed voter joins again if it starts. Keep it stopped.",
+        f"With {AUTO_JOIN}=true, a removed voter joins again if it starts. Keep it stopped.",
         source="KIP-853",
         role=Role.CONTROLLER,
         only_if=auto_join.may_end_dynamic,

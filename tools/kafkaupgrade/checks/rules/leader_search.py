@@ -12,17 +12,15 @@ from collections.abc import Iterator
 from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS
 from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
+from kafkaproto.kraft.diagnosis.leader_search import ACCEPT_BOOTSTRAP_SERVERS, BootstrapList, Reach
 from kafkaupgrade.checks.bootstrap_lists import (
-    BootstrapList,
-    LeaderSearch,
-    Reach,
+    build_search,
     can_change_leader,
     format_correction,
     list_leader,
     read_list,
 )
 from kafkaupgrade.checks.findings import Finding, Severity, merge_by_node, rule
-from kafkaupgrade.facts.gate_terms import ACCEPT_BOOTSTRAP_SERVERS
 from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
@@ -49,11 +47,11 @@ class _ListReview:
         leader_ids = list_leader(situation)
         if situation.stopped_ids:
             down_ids = [node_id for node_id, role in situation.facts.controllers.items() if role.running is False]
-            self._search = LeaderSearch(situation, situation.stopped_ids.union(down_ids))
+            self._search = build_search(situation, situation.stopped_ids.union(down_ids))
             self._stops_leader = not situation.stopped_ids.isdisjoint(leader_ids)
         else:
             # A plan starts the voters that are down before it stops the leader.
-            self._search = LeaderSearch(situation, leader_ids)
+            self._search = build_search(situation, leader_ids)
             self._stops_leader = any(map(self._is_restarted, leader_ids))
 
     def _is_restarted(self, node_id: int) -> bool:

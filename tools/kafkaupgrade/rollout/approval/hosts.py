@@ -6,7 +6,8 @@ import re
 from collections import Counter
 from collections.abc import Mapping
 
-from kafkaupgrade.facts.endpoints import is_loopback, normalize_host
+from kafkaproto.protocol.address_spelling import normalize_host
+from kafkaupgrade.facts.endpoints import is_loopback
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.rendering.node_table import list_hosts

@@ -16,7 +16,8 @@ import trio
 from cryptography import x509
 from OpenSSL import SSL, crypto
 
-from kafkaupgrade.facts.endpoints import is_address, normalize_host
+from kafkaproto.protocol.address_spelling import normalize_host
+from kafkaupgrade.facts.endpoints import is_address
 from kafkaupgrade.rollout.cluster.certificate_chains import is_root, list_anchors, list_issuers
 from kafkaupgrade.rollout.cluster.certificate_purposes import find_rejections
 

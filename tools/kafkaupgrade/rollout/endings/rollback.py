@@ -9,10 +9,11 @@ from typing import NamedTuple
 
 from kafkaproto.client.address_book import BROKER
 from kafkaproto.kraft.diagnosis import remedies
+from kafkaproto.kraft.diagnosis.leader_search import ACCEPT_BOOTSTRAP_SERVERS
 from kafkaproto.protocol.releases import METADATA_VERSION, is_since
 from kafkaupgrade.checks.rules.startup import list_levels_beyond
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.facts.gate_terms import ACCEPT_BOOTSTRAP_SERVERS, NO_KEEP_RECORDS
+from kafkaupgrade.facts.gate_terms import NO_KEEP_RECORDS
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.planning.plan_gates import PlanGates
 from kafkaupgrade.planning.steps import Restart

@@ -13,8 +13,9 @@ from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.common.wording import format_names
 from kafkaproto.config.precedence import name_inter_broker_listener
 from kafkaproto.kraft.diagnosis.remedies import run_gate
+from kafkaproto.protocol.address_spelling import normalize_address
 from kafkaproto.protocol.addresses import AddressMap
-from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, list_described_values, normalize_address
+from kafkaupgrade.facts.endpoints import SASL_PROTOCOLS, list_described_values
 from kafkaupgrade.facts.gate_terms import ONLY_LISTENER
 from kafkaupgrade.facts.listeners import Listener, list_listeners
 from kafkaupgrade.facts.members import Member
