@@ -14,14 +14,15 @@ import trio
 from kafkaproto.client import fetch_activity
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, read_description
-from kafkaproto.client.endpoint_probe import VACATED, probe_endpoint
+from kafkaproto.client.endpoint_probe import VACATED, Occupant, probe_endpoint
 from kafkaproto.client.errors import ClientError, GuardError, NotReadyError
 from kafkaproto.client.fetching_brokers import explains_fetches, read_roles, select_broker_addresses
 from kafkaproto.client.metadata_lag import wait_for_metadata
 from kafkaproto.client.quorum import QuorumAdmin
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
+from kafkaproto.client.views import Node
 from kafkaproto.common.constants import STATIC_VOTERS
-from kafkaproto.messages import UnregisterControllerRequest
+from kafkaproto.messages import RegisterBrokerRecord, UnregisterControllerRequest
 from kafkaproto.protocol.levels import CONTROLLER_UNREGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
 
@@ -127,25 +128,31 @@ class ControllerStatusAdmin(QuorumAdmin):
         try:
             return await self._is_controller_by_log(fetchers)
         except ClientError:
-            occupant = await probe_endpoint(
-                self._discovery.pool,
-                controller.address,
-                uses_tls=self._config.tls is not None,
-                node_id=node_id,
-                cluster_id=self.known_cluster_id,
-            )
-            if occupant in VACATED:
+            if await self._probe(controller) in VACATED:
                 raise
             return True
 
     async def _is_controller_by_log(self, fetchers: Sequence[Replica]) -> bool:
-        """Look for the broker in the metadata log, since controllers list no brokers. That needs CLUSTER_ACTION."""
-        from kafkaproto.client.registrations import RegistrationReader, Registrations
-
         node_id = fetchers[0].replica_id
-        async with RegistrationReader(**self._build_client_arguments()) as reader:
-            broker = (await reader.catch_up(Registrations())).brokers.get(node_id)
+        broker = (await self._read_broker_registrations()).get(node_id)
         if broker is None or not explains_fetches(broker, fetchers):
             return True
         addresses = select_broker_addresses(self._discovery, node_id, broker.end_points)
         return CONTROLLER in await read_roles(self._discovery, node_id, addresses)
+
+    async def _read_broker_registrations(self) -> dict[int, RegisterBrokerRecord]:
+        """Look for the brokers in the metadata log, since controllers list none. That needs CLUSTER_ACTION."""
+        from kafkaproto.client.registrations import RegistrationReader, Registrations
+
+        async with RegistrationReader(**self._build_client_arguments()) as reader:
+            return (await reader.catch_up(Registrations())).brokers
+
+    async def _probe(self, node: Node) -> Occupant:
+        """Find out what listens at a listed node's address, without sending credentials there."""
+        return await probe_endpoint(
+            self._discovery.pool,
+            node.address,
+            uses_tls=self._config.tls is not None,
+            node_id=node.id,
+            cluster_id=self.known_cluster_id,
+        )

@@ -1,11 +1,10 @@
-"""The checks around the removal of a controller, which neither Kafka nor its tools make.
+"""The checks around the removal of a registration, which neither Kafka nor its tools make.
 
 A check before a change raises ``GuardError`` if it knows the change to be harmful. It warns of what it cannot read.
 """
 
 from __future__ import annotations
 
-import uuid
 from collections.abc import Iterator
 from contextlib import contextmanager
 
@@ -19,62 +18,38 @@ from kafkaproto.client.errors import (
     GuardError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
-from kafkaproto.client.quorum import QuorumAdmin
-from kafkaproto.kraft.metadata.quorum import count_majority
+from kafkaproto.client.running_nodes import RunningNodesAdmin
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.tools.output_format import format_ids
 from kafkaproto.tools.runner import print_error
 
 _API = "DescribeQuorum"
 
 
-async def check_voter_removal(admin: QuorumAdmin, voter_id: int, directory_id: uuid.UUID, tool: str) -> None:
-    """Check that a majority of the other voters is live. A leader counts by the new voter set at once."""
+async def check_broker_unregistration(admin: RunningNodesAdmin, broker_id: int, tool: str) -> None:
+    """Check that the broker no longer fetches. Being unfenced shows nothing, since a session outlasts its process."""
+    activity = None
+    with skip_if_quorum_is_unreadable(tool, f"whether broker {broker_id} is running"):
+        activity = await admin.watch_node(broker_id)
+    if activity is None:
+        return
 
-    def list_remaining(activity: FetchActivity) -> list[int]:
-        return [voter.replica_id for voter in activity.after.voters if voter.replica_id != voter_id]
-
-    def list_missing(activity: FetchActivity) -> list[int]:
-        return [node_id for node_id in list_remaining(activity) if not _is_live_voter(activity, node_id)]
-
-    def keeps_majority(activity: FetchActivity) -> bool:
-        remaining_ids = list_remaining(activity)
-        return len(remaining_ids) - len(list_missing(activity)) >= count_majority(remaining_ids)
-
-    with _skip_if_quorum_is_unreadable(tool, "whether the remaining voters have a live majority"):
-        quorum = await admin.describe_metadata_quorum()
-        is_voter = any(voter.replica_id == voter_id and voter.directory_id == directory_id for voter in quorum.voters)
-        if not is_voter or not quorum.is_dynamic or len(quorum.voters) == 1:
-            # The leader rejects such a removal, and says why.
-            return
-
-        activity = await watch_fetches(quorum, admin.describe_metadata_quorum, until=keeps_majority)
-        if activity.after.leader_epoch != quorum.leader_epoch and not keeps_majority(activity):
-            # The election may have used up the time in which the voters could have fetched.
-            activity = await watch_fetches(activity.after, admin.describe_metadata_quorum, until=keeps_majority)
-        if keeps_majority(activity):
-            return
-
-        remaining_ids = list_remaining(activity)
-        missing = format_ids("voter", list_missing(activity))
+    try:
+        is_running = await admin.has_broker_role(activity.after, broker_id)
+    except ClientError as error:
+        print_error(tool, f"warning: cannot check whether the node that fetches as {broker_id} is a broker: {error}")
+        return
+    if is_running:
         raise GuardError(
-            f"the quorum would lose its leader: it would need {count_majority(remaining_ids)} of "
-            f"{format_ids('voter', remaining_ids)}, and lacks {missing} (not fetching, or not caught up). "
-            "First start a missing voter and let it catch up, or remove it if it is gone for good"
+            f"broker {broker_id} is not unregistered: it is fetching from the leader, so it is running. It would leave "
+            "every ISR, and the partitions that only it has would go offline. First reassign its replicas, and stop it "
+            f'once "kafka-upgrade ok-to-stop --node-id {broker_id}" passes'
         )
-
-
-def _is_live_voter(activity: FetchActivity, voter_id: int) -> bool:
-    # A node with a new disk fetches under the voter's id, but as an observer.
-    replica = activity.find_fetching(activity.after.voters, voter_id)
-    return replica is not None and activity.is_caught_up(replica)
 
 
 async def check_decommission(admin: ControllerStatusAdmin, controller_id: int, tool: str) -> None:
     """Check that the controller is neither a voter nor running. A level that it cannot run could then be finalized."""
     fetchers = []
-    with _skip_if_quorum_is_unreadable(tool, f"whether controller {controller_id} is a voter or is running"):
+    with skip_if_quorum_is_unreadable(tool, f"whether controller {controller_id} is a voter or is running"):
         quorum = await admin.describe_metadata_quorum()
         reject_voter(quorum, controller_id)
         fetchers = await admin.list_fetchers(quorum, controller_id)
@@ -103,7 +78,7 @@ async def confirm_unregistration(admin: ControllerStatusAdmin, controller_id: in
 
 
 @contextmanager
-def _skip_if_quorum_is_unreadable(tool: str, subject: str) -> Iterator[None]:
+def skip_if_quorum_is_unreadable(tool: str, subject: str) -> Iterator[None]:
     """Turn a DescribeQuorum that is denied, rejected or cut off into a warning.
 
     Any other error, such as an unreachable cluster or a quorum without a leader, would also fail the change. So it is

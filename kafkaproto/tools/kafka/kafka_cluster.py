@@ -18,11 +18,15 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientError
-    from kafkaproto.client.controller_status import ControllerStatusAdmin
+    from kafkaproto.client.running_nodes import RunningNodesAdmin
 
-    _Command = Callable[[ControllerStatusAdmin, argparse.Namespace], Awaitable[int]]
+    _Command = Callable[[RunningNodesAdmin, argparse.Namespace], Awaitable[int]]
 
 TOOL = "kafka-cluster"
+
+_UNREGISTER_HELP = """\
+Nothing is sent if the broker is still fetching the metadata log. It would leave every ISR, and the partitions that only
+it has would go offline. The command watches for a few seconds, and warns if it cannot check."""
 
 _LIFECYCLE_HELP = """\
 the life of a controller's registration:
@@ -85,12 +89,12 @@ def main(argv: Sequence[str] | None = None) -> int:
     command: _Command = arguments.command
 
     async def run() -> int:
-        from kafkaproto.client.controller_status import ControllerStatusAdmin
+        from kafkaproto.client.running_nodes import RunningNodesAdmin
 
         config = load_config(arguments, TOOL)
         if getattr(arguments, "include_fenced_brokers", False) and arguments.bootstrap_controller is not None:
             raise ToolError("--include-fenced-brokers requires --bootstrap-server: controllers are never fenced")
-        async with ControllerStatusAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with RunningNodesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             return await command(admin, arguments)
 
     changes_cluster = command in (_unregister_broker, _unregister_controller, _decommission_controller)
@@ -111,7 +115,9 @@ def build_parser() -> ToolParser:
 
     add_command("cluster-id", _print_cluster_id, "Prints the cluster's id.")
 
-    unregister_broker = add_command("unregister", _unregister_broker, "Deletes the registration of a broker.")
+    unregister_broker = add_command(
+        "unregister", _unregister_broker, "Deletes the registration of a stopped broker.", epilog=_UNREGISTER_HELP
+    )
     unregister_broker.add_argument("--id", "-i", type=int32, required=True, help="id of the broker")
 
     unregister_controller = add_command(
@@ -150,7 +156,7 @@ def build_parser() -> ToolParser:
     return parser
 
 
-async def _print_cluster_id(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _print_cluster_id(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
     cluster = await admin.describe_cluster()
     if cluster.cluster_id is None:
         print("The cluster has no id.")
@@ -159,14 +165,17 @@ async def _print_cluster_id(admin: ControllerStatusAdmin, arguments: argparse.Na
     return SUCCESS
 
 
-async def _unregister_broker(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _unregister_broker(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+    from kafkaproto.tools.kafka.controller_checks import check_broker_unregistration
+
+    await check_broker_unregistration(admin, arguments.id, TOOL)
     with _explain_missing_support("unregistering brokers"):
         await admin.unregister_broker(arguments.id)
     print(f"Broker {arguments.id} is no longer registered.")
     return SUCCESS
 
 
-async def _unregister_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _unregister_controller(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.controller_checks import confirm_unregistration
 
     with _explain_missing_support("unregistering controllers"):
@@ -199,7 +208,7 @@ def _is_unsupported(error: ClientError) -> bool:
     return isinstance(error, UnsupportedByServerError) and not isinstance(error, WrongRoleError)
 
 
-async def _decommission_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _decommission_controller(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
     from kafkaproto.tools.kafka.cluster_text import format_decommission_result
     from kafkaproto.tools.kafka.controller_checks import check_decommission
@@ -235,7 +244,7 @@ async def _decommission_controller(admin: ControllerStatusAdmin, arguments: argp
     return SUCCESS
 
 
-async def _finish_dry_run(admin: ControllerStatusAdmin, controller_id: int) -> int:
+async def _finish_dry_run(admin: RunningNodesAdmin, controller_id: int) -> int:
     """Report a dry run without ``--reregister`` whose checks have passed. API key 94 has no way to only validate."""
     if await admin.is_registered(controller_id) is False:
         name = "CONTROLLER_ID_NOT_REGISTERED"
@@ -276,7 +285,7 @@ def _describe_with_advice(error: ClientError) -> str:
     return f"{description}; {advice}"
 
 
-async def _list_endpoints(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _list_endpoints(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.tools.kafka.cluster_text import endpoints_table
 
     with _explain_missing_support("listing its endpoints"):
@@ -286,7 +295,7 @@ async def _list_endpoints(admin: ControllerStatusAdmin, arguments: argparse.Name
     return SUCCESS
 
 
-async def _print_api_versions(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _print_api_versions(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
     import trio
 
     from kafkaproto.client import ClientError, Node, NodeApiVersions

@@ -1,7 +1,8 @@
 """``kafka-metadata-quorum`` with the options, output and exit codes of Kafka 4.4.0.
 
-Unlike Kafka's tool, ``remove-controller`` rejects a removal that would end the quorum. With ``--unregister``, it
-unregisters only after the removal succeeded, and reports which step failed.
+Unlike Kafka's tool, ``remove-controller`` rejects a removal that would end the quorum, would not last, or would cut
+nodes off from the next leader. With ``--unregister``, it unregisters only after the removal succeeded, and reports
+which step failed.
 """
 
 from __future__ import annotations
@@ -11,22 +12,28 @@ import sys
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING
 
+from kafkaproto.kraft.diagnosis.leader_search import ACCEPT_BOOTSTRAP_SERVERS
 from kafkaproto.tools.arguments import HelpfulToolParser, ToolParser, int32
 from kafkaproto.tools.connection_options import add_bootstrap
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, print_config_warnings, run_tool
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig, ClientError
-    from kafkaproto.client.controller_status import ControllerStatusAdmin
     from kafkaproto.client.quorum import QuorumAdmin
+    from kafkaproto.client.running_nodes import RunningNodesAdmin
 
 TOOL = "kafka-metadata-quorum"
 
 _REMOVE_HELP = """\
-Only for a controller whose process is stopped, or is stopped next: a voter that is removed goes on as an observer, and
-one that still runs registers again at once after it was unregistered.
+Stop the controller first, if the quorum keeps its majority without it. One that still runs goes on as an observer, and
+registers again at once after it was unregistered.
 
-Nothing is sent unless a majority of the remaining voters is fetching and caught up. --dry-run checks that too.
+Nothing is sent in these cases, which --dry-run checks too:
+  - No majority of the remaining voters is fetching and caught up.
+  - The voter is running with controller.quorum.auto.join.enable=true. It would be a voter again within seconds.
+  - The voter is running, and without it a node that is not a voter could not find the next leader at its
+    controller.quorum.bootstrap.servers. If the voter is down, that is only a warning.
+The command warns of a config that it cannot read, and goes on.
 
 With --unregister two things are done, one after the other:
   1. The controller is removed from the voters. It has to be a voter of a dynamic quorum (kraft.version 1).
@@ -38,15 +45,15 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    command: Callable[[ControllerStatusAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
+    command: Callable[[RunningNodesAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
     check_arguments: Callable[[argparse.Namespace], None] = arguments.check_arguments
 
     async def run() -> int:
-        from kafkaproto.client.controller_status import ControllerStatusAdmin
+        from kafkaproto.client.running_nodes import RunningNodesAdmin
 
         check_arguments(arguments)
         config = _load_client_config(arguments)
-        async with ControllerStatusAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with RunningNodesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
             if getattr(arguments, "dry_run", False) and arguments.expect_cluster_id is not None:
                 # A dry run sends no change, but must fail on a cluster that the real run would reject.
                 await admin.describe_cluster()
@@ -106,6 +113,12 @@ def build_parser() -> ToolParser:
     )
     remove.add_argument("--dry-run", action="store_true", help="show the change without making it")
     remove.add_argument("--unregister", action="store_true", help="delete the controller's registration afterwards")
+    remove.add_argument(
+        ACCEPT_BOOTSTRAP_SERVERS,
+        action="store_true",
+        help="do not check the nodes' controller.quorum.bootstrap.servers, as when an entry is another name for a "
+        "voter that stays",
+    )
     remove.set_defaults(command=_remove_controller, check_arguments=_parse_remove_arguments)
     return parser
 
@@ -172,15 +185,17 @@ def _parse_remove_arguments(arguments: argparse.Namespace) -> None:
         raise ToolError(f"--controller-directory-id: {error}") from None
 
 
-async def _remove_controller(admin: ControllerStatusAdmin, arguments: argparse.Namespace) -> int:
+async def _remove_controller(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
     from kafkaproto.common.uuids import uuid_to_text
-    from kafkaproto.tools.kafka.controller_checks import check_voter_removal
+    from kafkaproto.tools.kafka.voter_checks import check_voter_removal
 
     controller_id: int = arguments.controller_id
     description = f"KRaft controller {controller_id} with directory id {uuid_to_text(arguments.directory_id)}"
     try:
-        await check_voter_removal(admin, controller_id, arguments.directory_id, TOOL)
+        await check_voter_removal(
+            admin, controller_id, arguments.directory_id, TOOL, accepts_lists=arguments.accept_bootstrap_servers
+        )
     except ClientError as error:
         raise ToolError(f"controller {controller_id} is not removed from the voters: {error}") from None
     if arguments.dry_run:
@@ -206,7 +221,7 @@ async def _remove_controller(admin: ControllerStatusAdmin, arguments: argparse.N
     return SUCCESS
 
 
-async def _unregister_removed_controller(admin: ControllerStatusAdmin, controller_id: int) -> None:
+async def _unregister_removed_controller(admin: RunningNodesAdmin, controller_id: int) -> None:
     from kafkaproto.client import ClientError
     from kafkaproto.tools.kafka.controller_checks import confirm_unregistration
 

@@ -2,10 +2,11 @@
 
 from kafkaproto.client import ConfigResourceType, Resource
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.common.constants import AUTO_JOIN, QUORUM_BOOTSTRAP_SERVERS
 from kafkaproto.common.uuids import uuid_to_text
 from mockcontroller.real_kafka.process import reserve_port
 from tests.support.commands.command_lines import run_line
-from tests.support.real_kafka.nodes import RealBroker, add_stale_registration, wait_until
+from tests.support.real_kafka.nodes import RealBroker, RealCombined, add_stale_registration, wait_until
 from tests.support.real_kafka.real_quorum import RealQuorum
 from tests.support.releases import NEWEST
 
@@ -17,6 +18,97 @@ FETCH_COMPLETED_AFTER_MS = 1000
 def describe_quorum(bootstrap):
     with AdminClient(bootstrap_controllers=bootstrap) as admin:
         return admin.describe_metadata_quorum()
+
+
+def list_voter_ids(bootstrap):
+    return {voter.replica_id for voter in describe_quorum(bootstrap).voters}
+
+
+def find_directory_id(bootstrap, node):
+    return next(voter.directory_id for voter in describe_quorum(bootstrap).voters if voter.replica_id == node.node_id)
+
+
+def restart_with(node, properties):
+    """Restart a node with further lines in its file, which override the earlier ones."""
+    node.stop()
+    with node.config_file.open("a") as file:
+        file.writelines(f"\n{name}={value}" for name, value in properties.items())
+    node.restart()
+
+
+def remove_voter(bootstrap, node, options="", connection=None):
+    target = f"-i {node.node_id} -d={uuid_to_text(find_directory_id(bootstrap, node))}"
+    connection = connection or f"--bootstrap-controller {bootstrap}"
+    return run_line(f"kafka-metadata-quorum {connection} remove-controller {target} {options}")
+
+
+def test_broker_is_unregistered_only_once_it_no_longer_runs(make_real_controller):
+    controller = make_real_controller(NEWEST, node_id=1)
+    with RealBroker(controller, node_id=2) as broker, RealCombined(NEWEST, 3, join=controller) as combined:
+        connections = (f"-C {controller.bootstrap}", f"-b {broker.bootstrap}")
+
+        def unregister(node, connection):
+            return run_line(f"kafka-cluster unregister {connection} --id {node.node_id}")
+
+        def assert_rejected(node):
+            for connection in connections:
+                code, out, err = unregister(node, connection)
+                assert (code, out) == (1, "")
+                assert "so it is running" in err
+
+        assert_rejected(broker)
+        assert_rejected(combined)
+        add_stale_registration(controller, broker.node_id)
+        assert_rejected(broker)
+
+        # A dedicated controller goes on fetching under the id of the former broker.
+        combined.stop()
+        make_real_controller(NEWEST, node_id=combined.node_id, join=controller)
+        assert unregister(combined, connections[1]) == (0, "Broker 3 is no longer registered.\n", "")
+        assert "BROKER_ID_NOT_REGISTERED" in unregister(combined, connections[0]).err
+
+        broker.kill()
+        assert unregister(broker, connections[0]) == (0, "Broker 2 is no longer registered.\n", "")
+
+
+def test_voter_with_auto_join_is_removed_only_once_it_cannot_join_again(make_real_controller):
+    leader = make_real_controller(NEWEST, node_id=1)
+    follower = make_real_controller(NEWEST, node_id=2, join=leader, properties={AUTO_JOIN: "true"})
+    wait_until(lambda: list_voter_ids(leader.bootstrap) == {1, 2}, "it has joined")
+    for options in ("", "--dry-run"):
+        code, out, err = remove_voter(leader.bootstrap, follower, options)
+        assert (code, out) == (1, "")
+        assert "do not stop it for good. First set that config to false" in err
+
+    with AdminClient(bootstrap_controllers=leader.bootstrap) as admin:
+        admin.remove_raft_voter(follower.node_id, find_directory_id(leader.bootstrap, follower))
+    wait_until(lambda: list_voter_ids(leader.bootstrap) == {1, 2}, "it has joined again")
+
+    restart_with(follower, {AUTO_JOIN: "false"})
+    code, _, err = remove_voter(leader.bootstrap, follower)
+    assert (code, err) == (0, "")
+    follower.stop()
+    assert list_voter_ids(leader.bootstrap) == {1}
+
+
+def test_voter_is_kept_while_it_is_the_only_one_that_a_broker_lists(tmp_path):
+    with RealQuorum(NEWEST, node_ids=(1, 2, 3), quorum="dynamic", folder=tmp_path) as quorum:
+        listed, unlisted = quorum.followers()
+        with RealBroker(listed, node_id=4, properties={QUORUM_BOOTSTRAP_SERVERS: listed.bootstrap}) as broker:
+            for connection in (f"--bootstrap-controller {quorum.bootstrap}", f"--bootstrap-server {broker.bootstrap}"):
+                code, out, err = remove_voter(quorum.bootstrap, listed, "--unregister", connection)
+                assert (code, out) == (1, "")
+                assert "node 4 could not find the next leader" in err
+
+                code, _, err = remove_voter(quorum.bootstrap, unlisted, "--dry-run", connection)
+                assert (code, err) == (0, "")
+
+            directory_id = uuid_to_text(find_directory_id(quorum.bootstrap, listed))
+            listed.kill()
+            command = f"--bootstrap-controller {quorum.bootstrap} remove-controller -i {listed.node_id}"
+            code, _, err = run_line(f"kafka-metadata-quorum {command} -d={directory_id}")
+            assert code == 0
+            assert "warning: node 4 could not find the next leader" in err
 
 
 def test_voter_is_removed_only_if_a_live_majority_remains(tmp_path):

@@ -22,6 +22,8 @@ from tests.client.tools.quorum_runs import (
 )
 from tests.support.commands.in_process import run
 
+pytestmark = pytest.mark.usefixtures("short_guard_waits")
+
 THREE_NODES = "3000=4.4/vanilla,3001=4.4/vanilla,3002=4.4/vanilla"
 """Three unpatched 4.4 controllers. By default all are voters of a dynamic quorum, and 3000 is the leader."""
 DIRECTORY_ID_A = uuid.UUID(int=1)
@@ -57,7 +59,7 @@ def test_repeated_removal_fails_without_the_hint_to_unregister(make_mock_cluster
 def test_unregister_option_unregisters_after_the_removal_on_the_same_connection(
     make_mock_cluster: MakeMockCluster,
 ) -> None:
-    cluster = make_mock_cluster(nodes=THREE_NODES, register=["3003=4.4"], voters="3000,3001,3003")
+    cluster = make_mock_cluster(nodes=f"{THREE_NODES},3003=4.4/vanilla", killed=[3003])
     directory_id = find_directory_id(cluster, voter_id=3003)
     code, out, err = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory_id, "--unregister")
     assert code == 0
@@ -95,7 +97,9 @@ def test_voter_stays_removed_if_it_was_not_registered(make_mock_cluster: MakeMoc
     cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3001,3003")
     directory_id = find_directory_id(cluster, voter_id=3003)
     result = run_at(cluster, "remove-controller", "-i", "3003", "-d", directory_id, "--unregister")
-    text = expect_error_line(result)
+    assert result.code == 1
+    # The simulated voter does not describe its configs, so a warning comes first.
+    _, text = result.err.splitlines()
     assert result.out == f"Removed KRaft controller 3003 with directory id {directory_id}\n"
     for phrase in (
         "is removed from the voters and stays so",
@@ -151,7 +155,6 @@ def remove(cluster, voter_id, *options, through="--bootstrap-controller"):
     return run(main, through, address, "remove-controller", *target, *options)
 
 
-@pytest.mark.usefixtures("short_guard_waits")
 @pytest.mark.parametrize("through", ["--bootstrap-controller", "--bootstrap-server"])
 @pytest.mark.parametrize("options", [(), ("--dry-run",), ("--unregister",)], ids=["plain", "dry run", "unregister"])
 @pytest.mark.parametrize("target", [3000, 3001], ids=["leader", "follower"])
@@ -171,7 +174,6 @@ def test_simulated_voters_count_as_live(make_mock_cluster):
     assert remove(cluster, 3001).code == 0
 
 
-@pytest.mark.usefixtures("short_guard_waits")
 @pytest.mark.parametrize(
     "voter_state",
     [{"lastFetchTimestamp": 1_800_000_000_000}, {"lastCaughtUpTimestamp": 0}],
@@ -212,10 +214,9 @@ def test_removal_goes_on_with_a_warning_if_the_quorum_cannot_be_read(make_mock_c
     code, out, err = remove(cluster, 3001)
     assert code == 0
     assert out.startswith("Removed")
-    assert "warning: cannot check whether the remaining voters have a live majority: CLUSTER_AUTHORIZATION" in err
+    assert "warning: cannot check what the removal of voter 3001 would cost: CLUSTER_AUTHORIZATION" in err
 
 
-@pytest.mark.usefixtures("short_guard_waits")
 def test_unregister_option_does_not_claim_to_have_deleted_a_marked_registration(make_mock_cluster):
     cluster = make_mock_cluster(nodes="3000=4.2/patched", voters="3000,3001", register=["3001=4.2"])
     code, out, _ = remove(cluster, 3001, "--unregister")
