@@ -95,7 +95,7 @@ def run_configs(transcript):
         transcript.run_text(f"kafka-configs $BROKER {entity} --alter --delete-config {config}")
 
 
-def run_membership_changes(transcript):
+def run_membership_changes(transcript, cluster):
     replication = transcript.run("kafka-metadata-quorum $BROKER describe --replication")
     # The directory id is the second column of the voter's row.
     transcript.variables["DIRECTORY"] = re.search(rf"^{VOTER_TO_REMOVE}\s+(\S+)", replication, re.MULTILINE)[1]
@@ -108,6 +108,8 @@ def run_membership_changes(transcript):
     transcript.run_text(f"{remove} -i {VOTER_TO_REMOVE} --dry-run", mask_ids)
     transcript.run_text(f"{remove} -i {VOTER_TO_REMOVE}", mask_ids)
     transcript.run(f"kafka-cluster unregister $CONTROLLER --id {UNKNOWN_NODE}")
+    # A running broker is rejected.
+    cluster.kill(VOTER_TO_REMOVE)
     transcript.run_text(f"kafka-cluster unregister $CONTROLLER --id {VOTER_TO_REMOVE}")
 
 
@@ -130,8 +132,9 @@ def record_admin_tools():
             CONTROLLER=f"--bootstrap-controller {cluster.bootstrap}",
             BROKER=f"--bootstrap-server {cluster.bootstrap_server}",
         )
-        for run in (run_storage, run_reads, run_upgrade, run_configs, run_membership_changes):
+        for run in (run_storage, run_reads, run_upgrade, run_configs):
             run(transcript)
+        run_membership_changes(transcript, cluster)
     for tool in ("cluster", "configs", "features", "metadata-quorum", "storage"):
         for arguments in ("", " --help", " --version", " --unknown"):
             transcript.run(f"kafka-{tool}{arguments}")
