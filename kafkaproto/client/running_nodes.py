@@ -20,7 +20,7 @@ from kafkaproto.client.connection import Connection
 from kafkaproto.client.controller_lookup import ControllerLookup
 from kafkaproto.client.controller_status import ControllerStatusAdmin
 from kafkaproto.client.discovery import Discovery
-from kafkaproto.client.endpoint_probe import VACATED, Occupant
+from kafkaproto.client.endpoint_probe import VACATED
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.fetching_brokers import select_broker_addresses
 from kafkaproto.client.node_configs import read_own_configs
@@ -74,16 +74,15 @@ class RunningNodesAdmin(ControllerStatusAdmin, ControllerLookup):
         return BROKER in split_list(survey.configs[node_id].get(PROCESS_ROLES, ""))
 
     async def _is_evidently_broker(self, quorum: QuorumInfo, node_id: int) -> bool:
-        """Return whether the listed nodes and their endpoints show that the node which fetches is a broker."""
+        """Return whether the listed nodes show that the node which fetches is a broker."""
         node = (await self.describe_cluster()).node(node_id)
-        is_voter = _is_voter(quorum, node_id)
-        if node is not None and not self._discovery.book.is_dialable(node.address):
+        if self._endpoint_type == BROKERS:
+            # Brokers list only those that are unfenced.
+            return node is not None
+        if _is_voter(quorum, node_id):
             return False
-        if self._endpoint_type != BROKERS:
-            # A running controller registers itself, and listens at that address.
-            return not is_voter and (node is None or await self._probe(node) in VACATED)
-        # A copy of a cluster simulates voters, whose brokers are unfenced although they do not run.
-        return node is not None and (not is_voter or await self._probe(node) is not Occupant.NOTHING)
+        # A running controller registers itself, and listens at that address.
+        return node is None or (self._discovery.book.is_dialable(node.address) and await self._probe(node) in VACATED)
 
     async def survey_nodes(self, quorum: QuorumInfo, node_ids: Collection[int], names: list[str]) -> NodeSurvey:
         """Read the configs ``names`` of these running nodes, whatever their roles are."""

@@ -3,17 +3,21 @@
 ``-C`` is --bootstrap-controller, and ``-b`` is --bootstrap-server.
 """
 
+from copy import copy
+
 import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller import running_cluster
+from mockcontroller import running, running_cluster
 from tests.client.admin.guard_steps import fetch_once
 from tests.support.commands.command_lines import run_line
+from tests.support.forwarding import forwarding
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
 COMBINED_NODES = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}
 CONFIGS_DENIED = "DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"
+LOG_DENIED = "Fetch error=CLUSTER_AUTHORIZATION_FAILED times=always"
 UNREGISTERED = "Broker 3 is no longer registered.\n"
 
 either_bootstrap = pytest.mark.parametrize("through", ["-C", "-b"])
@@ -88,3 +92,29 @@ def test_command_goes_on_with_a_warning_if_it_cannot_check(fault, subject):
         code, out, err = unregister(mock, "-C")
     assert (code, out) == (0, UNREGISTERED)
     assert f"warning: cannot check {subject}: CLUSTER_AUTHORIZATION_FAILED" in err
+
+
+def test_stale_controller_with_the_same_id_gets_no_credentials(tmp_path):
+    login = {"sasl_user": "alice=wonderland"}
+    settings = tmp_path / "client.properties"
+    settings.write_text(
+        "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config="
+        'org.apache.kafka.common.security.plain.PlainLoginModule required username="alice" password="wonderland";'
+    )
+
+    def add_fetching_observer(response):
+        partition = response.topics[0].partitions[0]
+        observer = copy(partition.current_voters[0])
+        observer.replica_id = 9
+        partition.observers = [observer]
+
+    with (
+        running(**login) as other,
+        forwarding(other.bootstrap) as stale,
+        running(**login, register=f"9=4.4@{stale.address}", fault=LOG_DENIED) as mock,
+    ):
+        mock.fault("DescribeQuorum", edit=add_fetching_observer, times="always")
+        err = run_line(f"kafka-cluster unregister -C {mock.bootstrap} -c {settings} --id 9").err
+    assert "warning: cannot check whether the node that fetches as 9 is a broker" in err
+    assert stale.connections == 1
+    assert b"alice" not in stale.received
