@@ -79,3 +79,17 @@ def test_check_of_the_levels_judges_nothing_else(cluster, options, expected_code
 
     assert code == expected_code
     assert message in " ".join((out + err).split())
+
+
+@pytest.mark.parametrize("gate", ["health", "ok-to-stop --node-id 1"])
+def test_option_that_a_finding_prints_exempts_its_topics(cluster, gate):
+    line = f"{gate} --bootstrap-controller {cluster.bootstrap}"
+    lose_oldest_records(cluster, 2)
+    (blocker,) = run_json(line).report["blockers"]
+    option = blocker.split()[-1]
+
+    code, report = run_json(f"{line} {option}")
+
+    assert (option, code) == ("--exempt-topics=orders", PASSED)
+    assert any("the first offsets of topic orders: they were not compared" in text for text in report["assumptions"])
+    assert run_json(f"{line} --exempt-topics other").code == BLOCKED

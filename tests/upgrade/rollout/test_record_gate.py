@@ -174,7 +174,7 @@ async def test_finding_names_a_raised_retention_and_an_override_that_passes(tmp_
 
         (blocker,) = (await run_gate(cluster, FIRST))["blockers"]
         assert "a retention that was raised" in blocker
-        assert "add --no-keep-records" in blocker
+        assert blocker.endswith("--exempt-topics=orders")
         assert await list_outcomes(cluster, keep_records=False) == ["passed"] * 4
 
 
@@ -266,3 +266,13 @@ def test_unusable_state_file_is_an_error(tmp_path, monkeypatch, capsys, path, me
         kafka_upgrade.main(["health", "--bootstrap-controller", "127.0.0.1:1", "--state-file", path])
 
     assert message in capsys.readouterr().err
+
+
+@virtually
+async def test_exempt_topic_leaves_the_others_compared(tmp_path):
+    async with serve_logs(tmp_path, LED) as (cluster, logs):
+        trim_at_start(cluster, logs)
+        await cluster.apply()
+
+        assert await list_outcomes(cluster, exempt_topics=["orders"]) == ["passed"] * 4
+        assert await list_outcomes(cluster, exempt_topics=["other"]) == ["passed", "passed", "blocked", "blocked"]

@@ -15,6 +15,7 @@ from kafkaupgrade.commands import upgrade_options
 from kafkaupgrade.commands.terminal import print_message
 from kafkaupgrade.facts.gate_terms import (
     DEFAULT_STATE_FILE,
+    EXEMPT_TOPICS,
     KEEP_RECORDS,
     ONLY_LEVELS,
     ONLY_LISTENER,
@@ -120,6 +121,14 @@ def _add_record_options(parser: argparse.ArgumentParser, summary: str) -> None:
         KEEP_RECORDS,
         action=argparse.BooleanOptionalAction,
         help=f"{summary}, since all replicas delete those records once that broker leads; default: on",
+    )
+    parser.add_argument(
+        EXEMPT_TOPICS,
+        metavar="TOPIC,...",
+        type=split_list,
+        action="extend",
+        default=[],
+        help="do not compare the first offsets of these topics, whose oldest records all replicas may then delete",
     )
     parser.add_argument(
         STATE_FILE,
@@ -249,6 +258,7 @@ def _build_wait(
                 wait_s=options.wait,
                 stable_for_s=options.stable_for,
                 keep_records=options.keep_records is not False and not has_one_subject,
+                exempt_topics=options.exempt_topics,
                 state_file=options.state_file,
                 on_wait=on_wait,
             )

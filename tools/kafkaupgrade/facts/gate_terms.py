@@ -19,6 +19,7 @@ ONLY_LISTENER = "--only-listener"
 ONLY_LEVELS = "--only-levels"
 KEEP_RECORDS = "--keep-records"
 NO_KEEP_RECORDS = "--no-keep-records"
+EXEMPT_TOPICS = "--exempt-topics"
 STATE_FILE = "--state-file"
 DEFAULT_STATE_FILE = "kafka-upgrade-state.json"
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
 from contextlib import aclosing
 from dataclasses import replace
 from functools import partial
@@ -43,6 +43,7 @@ async def wait_until_passed_async(
     wait_s: float = 0.0,
     stable_for_s: float = 0.0,
     keep_records: bool = True,
+    exempt_topics: Collection[str] = (),
     state_file: str | Path | None = None,
     on_wait: Callable[[str], object] = lambda _: None,
     **options: Any,
@@ -54,6 +55,7 @@ async def wait_until_passed_async(
     The first may have to read the whole log. ``on_wait`` receives the reason for each further round.
 
     With ``keep_records``, a round also fails if it would let a replica that lacks its oldest records lead.
+    The replicas of ``exempt_topics`` are not compared, which the result lists as an assumption.
     ``state_file`` is that of ``apply``, and defaults to ``kafka-upgrade-state.json`` if that is this cluster's.
 
     ``options`` and the errors are those of `inspect_cluster`. An unusable ``state_file`` raises ``RolloutError``.
@@ -65,6 +67,7 @@ async def wait_until_passed_async(
         wait_s=wait_s,
         stable_for_s=stable_for_s,
         keep_records=keep_records,
+        exempt_topics=exempt_topics,
         state_file=state_file,
         on_wait=on_wait,
     )
@@ -78,13 +81,16 @@ async def wait_for_gate(
     wait_s: float,
     stable_for_s: float,
     keep_records: bool,
+    exempt_topics: Collection[str],
     state_file: str | Path | None,
     on_wait: Callable[[str], object],
 ) -> Assessment:
     """Do the work of `wait_until_passed_async`, and keep this clock informed."""
     stored = _StoredState(state_file) if keep_records else None
     async with aclosing(ClusterAccess(Inputs(**options), cluster_id=None, approval=None)) as access:
-        extend = None if stored is None else partial(_compare_records, access, stored, is_waiting=bool(wait_s))
+        extend = None
+        if stored is not None:
+            extend = partial(_compare_records, access, stored, frozenset(exempt_topics), is_waiting=bool(wait_s))
         with clock.wait("reading the cluster", limit_s=wait_s or math.inf) as wait:
             return await repeat_check(
                 access.inspect_for_gate,
@@ -98,7 +104,12 @@ async def wait_for_gate(
 
 
 async def _compare_records(
-    access: ClusterAccess, stored: _StoredState, assessment: Assessment, *, is_waiting: bool
+    access: ClusterAccess,
+    stored: _StoredState,
+    exempt_topics: frozenset[str],
+    assessment: Assessment,
+    *,
+    is_waiting: bool,
 ) -> Assessment:
     """Return the assessment of a round together with the comparison of first offsets."""
     situation = assessment.situation
@@ -108,13 +119,13 @@ async def _compare_records(
     if not situation.is_gate or assessment.outcome not in compared_outcomes:
         return assessment
 
-    findings = await RecordComparison(access, situation, state).list_findings()
+    findings = await RecordComparison(access, situation, state, exempt_topics).list_findings()
     for _ in range(_MAX_COMPARISONS - 1):
         if all(finding.unknown != LEADER_HAS_MOVED for finding in findings):
             break
         # Leaders move in a healthy cluster too.
         renewed = replace(situation, facts=await access.inspect_for_gate())
-        findings = await RecordComparison(access, renewed, state).list_findings()
+        findings = await RecordComparison(access, renewed, state, exempt_topics).list_findings()
     return replace(assessment, results=(*assessment.results, build_result(situation, [*findings, *stored.gaps])))
 
 

@@ -14,7 +14,7 @@ from kafkaproto.client import ClientError
 from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.diagnosis.advice import Advice
 from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, Severity
-from kafkaupgrade.facts.gate_terms import NO_KEEP_RECORDS
+from kafkaupgrade.facts.gate_terms import EXEMPT_TOPICS, NO_KEEP_RECORDS
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
@@ -34,12 +34,12 @@ _REASON = "Once a broker that lacks old records leads, the other replicas delete
 _SOURCE = "measured on 3.9.1 to 4.4.0"
 _FIRST_OFFSETS = "the first offsets"
 _OVERRIDE = f"If you do not need those records, add {NO_KEEP_RECORDS}"
-_REPAIR = Advice.of(
-    "repair the replicas at once, since Kafka itself can elect that broker: see "
-    "docs/reference/verification.md#repair-the-replica. One possible cause is a retention that was raised after this "
-    f"broker had applied the shorter one. {_OVERRIDE}"
+_REPAIR = (
+    "one possible cause is a retention that was raised after this broker had applied the shorter one. If you need "
+    "those records, repair the replicas at once, since Kafka itself can elect that broker: see "
+    "docs/reference/verification.md#repair-the-replica. Otherwise go on with this option"
 )
-_RESCUE = Advice.of(f"copy those segments first, and then go on with {NO_KEEP_RECORDS}")
+_RESCUE = "copy those segments first, and then go on with this option"
 
 
 def build_result(situation: Situation, findings: Sequence[Finding]) -> RuleResult:
@@ -50,10 +50,13 @@ def build_result(situation: Situation, findings: Sequence[Finding]) -> RuleResul
 class RecordComparison:
     """One round of a gate. ``ok-to-stop`` judges the brokers that the stop could elect, and ``health`` judges all."""
 
-    def __init__(self, access: ClusterAccess, situation: Situation, state: State) -> None:
+    def __init__(
+        self, access: ClusterAccess, situation: Situation, state: State, exempt_topics: frozenset[str]
+    ) -> None:
         self._access = access
         self._situation = situation
         self._facts = situation.facts
+        self._exempt_topics = exempt_topics
         self._judges_all = not situation.stopped_ids
         # A node that is down can only be started, which nothing may prevent.
         down_ids = {broker.node_id for broker in self._facts.brokers.values() if broker.running is False}
@@ -65,14 +68,16 @@ class RecordComparison:
         """Return a finding for each loss, and for whatever could not be compared."""
         if not self._judges_all and not self._stopped_ids:
             return []
+        findings = [_report_exemption(self._exempt_topics)] if self._exempt_topics else []
         try:
-            states = list(await read_partitions(self._access, self._facts))
+            all_states = await read_partitions(self._access, self._facts)
         except ClientError as error:
-            knows_loss = bool(self._losses.open or self._retentions)
-            return [_report_gap(_FIRST_OFFSETS, Unknown(str(error)), (), knows_loss=knows_loss)]
+            lost_topics = {replica.topic for replica in self._losses.open} - self._exempt_topics
+            knows_loss = bool(lost_topics or self._retentions)
+            return [*findings, _report_gap(_FIRST_OFFSETS, Unknown(str(error)), (), knows_loss=knows_loss)]
 
+        states = [state for state in all_states if state.topic not in self._exempt_topics]
         replicas_by_id = self._select_replicas(states)
-        findings = []
         compared_by_id = replicas_by_id
         if self._judges_all:
             survey = await survey_followers(self._access, self._facts, states)
@@ -143,7 +148,8 @@ class RecordComparison:
             _, all_trims = await self._compare(node_id, [state for state in all_states if node_id in state.replicas])
             unspread |= {trim.state.key for trim in all_trims if not trim.is_adopted}
             text = f"{_describe_lack(node_id, unspread)} {self._describe_election(node_id)}"
-            findings.append(Finding(Severity.HAZARD, text, _REPAIR, node_ids=(node_id,), is_lasting=True))
+            advice = Advice.of(_REPAIR, _format_exemption(unspread))
+            findings.append(Finding(Severity.HAZARD, text, advice, node_ids=(node_id,), is_lasting=True))
         if spread := {trim.state.key for trim in trims if trim.is_adopted}:
             findings.append(_report_adopted_loss(node_id, spread))
         known_keys = {state.key for state in states if self._has_known_loss(node_id, state)}
@@ -179,6 +185,18 @@ def _describe_lack(node_id: int, keys: Collection[PartitionKey]) -> str:
     return f"Broker {node_id} lacks the oldest records of {format_names('partition', sorted(keys), limit=len(keys))}."
 
 
+def _format_exemption(keys: Collection[PartitionKey]) -> str:
+    """Return the option that exempts the topics of these partitions."""
+    topics = ",".join(sorted({key.topic for key in keys}))
+    # As a separate argument, a name that begins with a hyphen would be taken for an option.
+    return f"{EXEMPT_TOPICS}={topics}"
+
+
+def _report_exemption(topics: Collection[str]) -> Finding:
+    subject = f"{_FIRST_OFFSETS} of {format_names('topic', sorted(topics), limit=len(topics))}"
+    return _report_gap(subject, Unknown(f"they were not compared, because of {EXEMPT_TOPICS}"), ())
+
+
 def _report_adopted_loss(node_id: int, keys: Collection[PartitionKey]) -> Finding:
     """Build the finding for the known losses that the leaders have too.
 
@@ -190,7 +208,8 @@ def _report_adopted_loss(node_id: int, keys: Collection[PartitionKey]) -> Findin
         "earlier segments at their next start or retention check. Nothing is lost if the cause is DeleteRecords, "
         "or retention since a repair, which look the same."
     )
-    return Finding(Severity.HAZARD, text, _RESCUE, node_ids=(node_id,), is_lasting=True)
+    advice = Advice.of(_RESCUE, _format_exemption(keys))
+    return Finding(Severity.HAZARD, text, advice, node_ids=(node_id,), is_lasting=True)
 
 
 def _report_gaps(node_id: int, comparison: Comparison, known_keys: Collection[PartitionKey]) -> Iterator[Finding]:
