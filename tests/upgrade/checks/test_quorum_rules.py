@@ -151,3 +151,38 @@ def test_leader_of_a_growing_static_quorum_can_restart_last():
     facts = configure(facts, node_id=1, values={VOTERS: format_voter_list((1, 2, 3))})
     facts = replace(facts, quorum=replace(facts.quorum, voters=facts.quorum.voters[:3]))
     assert check_stop(facts, node_id=1).exit_code == PASSED
+
+
+def build_observed_quorum(voters, observers, *, dynamic=True):
+    facts = build_cluster(voters=voters, dynamic=dynamic)
+    configs = build_cluster(voters=(*voters, *observers), dynamic=dynamic).static_configs
+    facts = facts.with_controllers(*(build_controller(node_id, "4.1") for node_id in observers))
+    return facts.with_static_configs({node_id: configs[node_id] for node_id in observers})
+
+
+@pytest.mark.parametrize(("voters", "observers"), [((1,), (2, 3)), ((1, 2), (3,))])
+def test_outage_of_a_small_quorum_names_the_observers_that_could_vote(voters, observers):
+    facts = build_observed_quorum(voters, observers)
+
+    (outage,) = plan(facts).triage.outages
+
+    assert outage.text.endswith(f" {', '.join(map(str, observers))}.")
+    assert outage.advice.commands[0].endswith(" add-controller")
+    assert "add-controller" in check_stop(facts, node_id=1).blockers[0].text
+    assert check_stop(facts, node_id=1, accept_unavoidable=True).exit_code == PASSED
+
+
+@pytest.mark.parametrize(
+    "facts",
+    [
+        pytest.param(build_observed_quorum((1,), (2,)), id="too few"),
+        pytest.param(stop(build_observed_quorum((1,), (2, 3)), 3), id="one is down"),
+        pytest.param(build_observed_quorum((1,), (2, 3), dynamic=False), id="static"),
+        pytest.param(build_cluster(voters=(1,), brokers=(2, 3)), id="brokers"),
+    ],
+)
+def test_observers_that_cannot_avoid_the_outage_are_not_mentioned(facts):
+    text = render_text(check_stop(facts, node_id=1))
+
+    assert "The quorum has no leader while a voter is stopped" in text
+    assert "add-controller" not in text

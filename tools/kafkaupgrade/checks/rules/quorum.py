@@ -249,8 +249,7 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
     is_unavoidable = stops_too_many and len(voter_ids) - 1 < majority
     outage = Outage(stopped_id, OutageKind.QUORUM, is_unavoidable)
     if is_unavoidable:
-        text = f"The quorum has no leader while a voter is stopped: the majority is {majority} of {len(voter_ids)}."
-        return Finding(Severity.WARNING, text, outage=outage)
+        return _report_small_quorum(situation, voter_ids, outage)
 
     if stopped_id is None:
         consequence = "The quorum lacks a caught-up majority"
@@ -271,6 +270,25 @@ def _report_shortfall(situation: Situation, voter_ids: frozenset[int], missing_i
     else:
         advice = _advise_on_missing_voters(situation, missing_ids)
     return Finding(Severity.HAZARD, text, advice, outage=outage)
+
+
+def _report_small_quorum(situation: Situation, voter_ids: frozenset[int], outage: Outage) -> Finding:
+    """Report a quorum that needs all its voters, and name the observers that could give it a vote to spare."""
+    ratio = f"{count_majority(voter_ids)} of {len(voter_ids)}"
+    text = f"The quorum has no leader while a voter is stopped: the majority is {ratio}."
+    observers = [member for member in situation.members.values() if not member.is_voter]
+    observer_ids = [member.node_id for member in observers if is_voting(member.controller) is True]
+    if not situation.is_dynamic or len(voter_ids) + len(observer_ids) < SMALLEST_REDUNDANT_QUORUM:
+        return Finding(Severity.WARNING, text, outage=outage)
+
+    text += (
+        f" {SMALLEST_REDUNDANT_QUORUM} voters would avoid that outage, and add-controller can give a vote to the "
+        f"observing {format_names('controller', observer_ids)}."
+    )
+    advice = Advice.of(
+        "run this on the machine of each new voter, and plan again", remedies.add_controller(situation.connection)
+    )
+    return Finding(Severity.WARNING, text, advice, outage=outage)
 
 
 def _advise_on_missing_voters(situation: Situation, missing_ids: list[int]) -> Advice:
