@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.tools.runner import run_printing
 from kafkaupgrade.commands import apply_command, clients_command, demo_command, gate_commands, upgrade_options
-from kafkaupgrade.commands.terminal import WrappingParser
+from kafkaupgrade.commands.terminal import WrappingParser, measure_width
 from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
 from kafkaupgrade.rollout.command_line import CommandLine
 
@@ -139,7 +139,17 @@ def _report(assess: Callable[[argparse.Namespace], Assessment], options: argpars
     with upgrade_options.exit_on_error(PROGRAM):
         assessment = assess(options)
     upgrade_options.print_assessment(assessment, options.format, verbose=options.verbose)
+    if options.command == "check" and options.format != "json":
+        _print_exit_reason(assessment)
     return assessment.exit_code
+
+
+def _print_exit_reason(assessment: Assessment) -> None:
+    from kafkaupgrade.rendering.ticket import explain_exit_code
+    from kafkaupgrade.text.document import wrap_paragraph
+
+    if reason := explain_exit_code(assessment):
+        print("", *wrap_paragraph(reason, measure_width(sys.stdout)), sep="\n")
 
 
 def _assess(options: argparse.Namespace) -> Assessment:

@@ -18,6 +18,9 @@ from kafkaupgrade.rendering.node_table import build_node_rows
 from kafkaupgrade.rendering.step_items import format_steps
 from kafkaupgrade.text.document import Item, Section
 
+_PROBLEMS = "Problems"
+_DECISIONS = "To decide"
+_WORK = "Work to do"
 _RUNNING_ROLES = (Role.ACTIVE, Role.VOTER, Role.OBSERVER, Role.BROKER)
 
 
@@ -36,18 +39,32 @@ def list_remarks(assessment: Assessment, *, verbose: bool) -> list[str]:
     return remarks
 
 
+def explain_exit_code(assessment: Assessment) -> str | None:
+    """Say why the outcome is blocked, since the verdict may be "ready" all the same. Other outcomes give ``None``."""
+    triage = assessment.triage
+    sections = {_PROBLEMS: triage.problems, _DECISIONS: triage.decisions, _WORK: triage.work}
+    titles = [title for title, findings in sections.items() if any(map(assessment.blocks, findings))]
+    if not titles:
+        return None
+    if titles == [_WORK] and assessment.situation.goal.updates:
+        reason = f'you cannot finalize before the items under "{_WORK}" are done'
+    else:
+        reason = "of the items under " + " and ".join(f'"{title}"' for title in titles)
+    return f"The exit code is {assessment.exit_code} because {reason}."
+
+
 def build_sections(assessment: Assessment, *, verbose: bool) -> list[Section]:
     """Build the sections, of which some may be empty."""
     triage = assessment.triage
     sections = [
-        Section("Problems", _build_items(triage.problems), numbered=True),
-        Section("To decide", _list_decisions(assessment), numbered=True),
+        Section(_PROBLEMS, _build_items(triage.problems), numbered=True),
+        Section(_DECISIONS, _list_decisions(assessment), numbered=True),
         build_not_checked_section(assessment),
         Section("Announced outages", _build_items(triage.outages)),
         Section("Warnings", _build_items(triage.warnings)),
         Section("Upgrade notes", _build_items(triage.notes)),
         Section("Nodes", rows=build_node_rows(assessment.situation, with_levels=verbose)),
-        Section("Work to do", _build_items(triage.work) if verbose else _list_work(assessment)),
+        Section(_WORK, _build_items(triage.work) if verbose else _list_work(assessment)),
         _build_steps(assessment),
     ]
     if verbose:
