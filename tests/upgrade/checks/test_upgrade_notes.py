@@ -116,6 +116,7 @@ EXAMPLES = {
     ),
     "oauth-validator": vary_config(OAUTH_HANDLER, OAUTH_VALIDATOR, "a.Validator", CURRENT),
     "provider-symlinks": Example(configure_broker("config.providers.file.param.allowed.paths", "/secrets")),
+    "dormant-cordon": vary_config("cordoned.log.dirs", "*", ""),
     "remote-metadata-min-isr": Example(replace(PLAIN, topic_names=("__remote_log_metadata",))),
     "telemetry-size-4.3": Example(SUBSCRIBED),
     "telemetry-size": Example(SUBSCRIBED),

@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
-from dataclasses import KW_ONLY, dataclass
+from dataclasses import KW_ONLY, dataclass, replace
 from enum import Enum, auto
 from typing import NamedTuple
 
@@ -88,9 +88,13 @@ class Notice:
     """The first release without the behaviour. If set, the notice applies to each installation of one in between."""
     is_lasting: bool = False
     """Whether it also applies to nodes that already run the release, because other steps than restarts trigger it."""
+    level: int | None = None
+    """The metadata.version that activates the change. If set, the notice applies to a plan that finalizes it."""
+    find_obstacle: Callable[[Scope], Advice | None] | None = None
+    """For a change that can make the cluster unusable: returns how to avert that, or ``None`` if it would not."""
 
     def evaluate(self, situation: Situation) -> Finding | None:
-        """Return the warning for this cluster, or ``None`` if the change cannot affect it.
+        """Return the finding for this cluster, or ``None`` if the change cannot affect it.
 
         An unknown fact never raises here, since a notice must not make a report incomplete.
         """
@@ -110,7 +114,7 @@ class Notice:
 
         release = self.release if self.until is None else situation.goal.release
         mark = "CAUTION: " if self.is_critical else ""
-        return Finding(
+        finding = Finding(
             Severity.WARNING,
             f"{release}: {mark}{self.text}{_describe_subjects(situation, subjects)}",
             advice=None if self.advice is None else self.advice(scope),
@@ -119,9 +123,15 @@ class Notice:
             is_choice=self.is_choice and any(subject.evidence is not Evidence.UNREAD for subject in subjects),
             source=self.source,
         )
+        if self.find_obstacle is not None and (remedy := self.find_obstacle(scope)):
+            return replace(finding, severity=Severity.HAZARD, advice=remedy, needs_operator=True)
+        return finding
 
     def _reaches(self, situation: Situation, member: Member) -> bool:
         """Return whether the node gets the change, whatever its role."""
+        if self.level is not None:
+            may_be_below = isinstance(situation.facts.levels, Unknown) or situation.level < self.level
+            return may_be_below and self.level <= (situation.goal.level or 0)
         if self.is_lasting:
             next_release = situation.get_next_release(member)
             return isinstance(next_release, Unknown) or is_since(next_release, self.release)

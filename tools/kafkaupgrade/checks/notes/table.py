@@ -9,7 +9,8 @@ from collections.abc import Mapping
 
 from kafkaproto.common.constants import AUTO_JOIN, TRANSACTIONS_TOPIC
 from kafkaproto.kraft.controller_rules.release_changes import JWKS_URL
-from kafkaupgrade.checks.notes import authentication, auto_join, conditions, request_logging
+from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL
+from kafkaupgrade.checks.notes import authentication, auto_join, conditions, cordons, request_logging
 from kafkaupgrade.checks.notes.conditions import NodeConfig, TopicConfig, equals
 from kafkaupgrade.checks.notes.notice import Notice, Role
 from kafkaupgrade.checks.patch_conditions import QUOTA_CALLBACK
@@ -205,6 +206,16 @@ NOTICES: Mapping[str, Notice] = {
         source="The classes of 4.3.1 to 4.4.0",
         affects=[conditions.find_restricted_providers],
         in_all_patches="4.4",
+    ),
+    "dormant-cordon": Notice(
+        "4.3",
+        f"Finalizing activates {cordons.CORDONED_LOG_DIRS}, which has no effect so far. Those directories then take no "
+        "new replicas.",
+        source="KIP-1066; measured on 4.4.0",
+        role=Role.BROKER,
+        affects=[cordons.find_cordoning_brokers],
+        level=CORDONED_LOG_DIRS_LEVEL,
+        find_obstacle=cordons.find_lack_of_directories,
     ),
     "remote-metadata-min-isr": Notice(
         "4.3",
