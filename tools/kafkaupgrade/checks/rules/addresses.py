@@ -14,12 +14,13 @@ from typing import NamedTuple
 
 from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.common.wording import format_names
-from kafkaproto.config.node_listeners import LISTENERS
+from kafkaproto.config.node_listeners import LISTENERS, OF_CONTROLLERS
 from kafkaproto.kraft.diagnosis.advice import AFTER_STOP_GATE, Advice
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address, is_local_only, is_same_address
 from kafkaupgrade.checks.findings import Finding, Severity, report_unknown, report_unknown_setting, rule
+from kafkaupgrade.checks.listener_moves import list_listener_names, report_early_moves
 from kafkaupgrade.checks.rules.quorum import is_voting
 from kafkaupgrade.checks.voter_directories import compare_directory_ids
 from kafkaupgrade.facts.cluster import Properties, StoredIdentity
@@ -60,8 +61,15 @@ def find_listings(situation: Situation, voter_id: int) -> list[Listing]:
 @rule(source="KIP-853; measured on real nodes")
 def voter_addresses_match_configs(situation: Situation) -> Iterator[Finding]:
     """Nodes dial a voter at the address in the voter set or the static list, whatever the voter listens on."""
+    early_moves = list(report_early_moves(situation))
+    yield from early_moves
+    moved_ids = {node_id for finding in early_moves for node_id in finding.node_ids}
+
     mismatches = {}
     for member in situation.voting_members:
+        if member.node_id in moved_ids:
+            # Its address differs too, but the advice for a new address would stop it.
+            continue
         advertised = read_advertised_address(member.config.next)
         if isinstance(advertised, Unknown):
             yield report_unknown_setting("controller listener", advertised, member)
@@ -204,12 +212,23 @@ def _compare_with_lists(situation: Situation, member: Member, advertised: Addres
     """
     ports = _list_ports(member, advertised)
     for owner_id, address in find_listings(situation, member.node_id):
-        if address.port not in ports:
+        if address.port not in ports | _list_ports_for(member, situation.members[owner_id]):
             return (
                 f"{STATIC_VOTERS} of node {owner_id} has {address} for voter {member.node_id}, but its config has "
                 f"{advertised}."
             )
     return None
+
+
+def _list_ports_for(member: Member, owner: Member) -> set[int]:
+    """Return the member's ports for the owner's listener, which is not the member's first during a move to another."""
+    properties = member.config.next
+    name = read_listener_name(owner.config.next)
+    if isinstance(properties, Unknown) or isinstance(name, Unknown) or name not in list_listener_names(properties):
+        return set()
+    reordered = {**properties, OF_CONTROLLERS: name}
+    addresses = (read_advertised_address(reordered), read_bound_address(reordered))
+    return {address.port for address in addresses if not isinstance(address, Unknown)}
 
 
 def _list_ports(member: Member, advertised: Address) -> set[int]:
