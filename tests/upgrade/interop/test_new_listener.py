@@ -28,9 +28,12 @@ class Move:
         self.stores = {**certificates.write_trust_store(), **certificates.write_key_store("127.0.0.1")}
         client_file = quorum.folder / "client.properties"
         client_file.write_text(dumps({"security.protocol": "SSL", **certificates.write_trust_store()}))
+        broker_client_file = quorum.folder / "broker-client.properties"
+        broker_client_file.write_text(dumps({"security.protocol": "PLAINTEXT"}))
+        clients = f"--command-config {client_file} --broker-command-config {broker_client_file}"
         self.sources = {
             OLD: f"--bootstrap-controller {quorum.bootstrap}",
-            NEW: f"--bootstrap-controller {self.format_addresses(NEW)} --command-config {client_file}",
+            NEW: f"--bootstrap-controller {self.format_addresses(NEW)} {clients}",
         }
 
     def format_addresses(self, name, template="127.0.0.1:{port}"):
