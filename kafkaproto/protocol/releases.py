@@ -24,6 +24,8 @@ KRAFT_VERSION = "kraft.version"
 
 ELIGIBLE_LEADER_REPLICAS_VERSION = "eligible.leader.replicas.version"
 
+UNREGISTERS_CONTROLLERS = "4.4"
+"""The first release with API key 94. The fork's earlier releases get it from a patch that this one lacks."""
 DECOMMISSION_MARKER = "__decommissioned_controller"
 """An entry in a registration's features that marks a decommissioned controller. No release has such a feature."""
 

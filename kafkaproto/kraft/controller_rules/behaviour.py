@@ -13,9 +13,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, NamedTuple
 
 from kafkaproto.common.command_options import OptionError
-from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL, CONTROLLER_UNREGISTRATION_LEVEL
-from kafkaproto.protocol.releases import ReleaseFacts, is_since
+from kafkaproto.protocol.releases import UNREGISTERS_CONTROLLERS, ReleaseFacts, is_since
 
 ENCODINGS = ("A+G", "A")
 GUARDS = ("static", "live")

@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.controller_rules.behaviour import Behaviour, behaviour_of
-from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.protocol.addresses import Address, parse_voter
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import (
     REGISTERING_RELEASES,
     RELEASES,
+    UNREGISTERS_CONTROLLERS,
     ReleaseFacts,
     is_since,
     release_facts,

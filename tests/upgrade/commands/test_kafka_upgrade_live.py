@@ -27,6 +27,7 @@ from kafkaproto.messages import (
 from kafkaproto.tools.kafka import kafka_cluster, kafka_features, kafka_metadata_quorum
 from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade import Goal, check_cluster, inspect_cluster
+from kafkaupgrade.facts.members import find_release_ranges
 from mockcontroller import running, running_cluster
 from tests.support.kraft.contexts import RANGES_4_0, build_broker, build_controller
 from tests.support.plan_texts import unwrap
@@ -48,7 +49,8 @@ CLUSTER_WITH_STALE_CONTROLLERS = {
 @pytest.mark.parametrize(("behaviour", "is_blocked"), [("patched", False), ("vanilla", True)])
 def test_decommissioned_controller_blocks_only_a_vanilla_cluster(tmp_path, behaviour, is_blocked):
     """Only patched Kafka honours the decommission marker. ApiVersions shows whether a cluster is patched."""
-    root = write_log(tmp_path, build_controller(9990, RANGES_4_0, marker=True))
+    marked = build_controller(9990, RANGES_4_0, marker=True)
+    root = write_log(tmp_path, marked, build_controller(3001, find_release_ranges("4.2")))
     with running(from_=root, release="4.2", behaviour=behaviour) as mock:
         assert plan_as_json(mock.bootstrap)["blocked"] is is_blocked
 

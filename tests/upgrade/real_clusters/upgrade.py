@@ -5,8 +5,13 @@ from __future__ import annotations
 import re
 from contextlib import contextmanager
 
-from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE, UNREGISTERS_CONTROLLERS
-from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION, is_since
+from kafkaproto.kraft.controller_rules.release_changes import KRAFT_VERSION_UPGRADE
+from kafkaproto.protocol.releases import (
+    ELIGIBLE_LEADER_REPLICAS_VERSION,
+    KRAFT_VERSION,
+    UNREGISTERS_CONTROLLERS,
+    is_since,
+)
 from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 
 from .execution import Executor

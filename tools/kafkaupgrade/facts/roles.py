@@ -7,10 +7,9 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
-from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.releases import is_since
+from kafkaproto.protocol.releases import UNREGISTERS_CONTROLLERS, is_since
 from kafkaupgrade.facts.service import Coordinators, ListenerAttempt, Volume
 from kafkaupgrade.facts.unknown import Unknown
 

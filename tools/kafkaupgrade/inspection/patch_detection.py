@@ -6,9 +6,8 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from kafkaproto.client.node_probe import Probe
-from kafkaproto.kraft.controller_rules.release_changes import UNREGISTERS_CONTROLLERS
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.releases import infer_release, is_since
+from kafkaproto.protocol.releases import UNREGISTERS_CONTROLLERS, infer_release, is_since
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.members import find_release
 
