@@ -45,6 +45,13 @@ def test_conversion_names_kraft_version_if_kafka_features_could_not_read_the_add
     assert "--feature kraft.version=1" in plan(from_file, version="4.2", dynamic_quorum=True).steps[-1].command
 
 
+def test_conversion_after_restarts_names_kraft_version_if_the_plan_needed_files():
+    facts = build_cluster("4.1", dynamic=False)
+    connection = facts.connection._replace(planner_options=("--server-properties", "1=server.properties"))
+    command = plan(replace(facts, connection=connection), version="4.2", dynamic_quorum=True).steps[-1].command
+    assert "--feature kraft.version=1" in command
+
+
 def test_static_quorum_is_converted_on_request_with_or_without_an_upgrade():
     facts = build_cluster(dynamic=False)
     assert "kraft.version" in list_features(plan(facts, version="4.2", dynamic_quorum=True))

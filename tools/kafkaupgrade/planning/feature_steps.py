@@ -35,7 +35,9 @@ def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
 
 def _is_whole_release(situation: Situation, version: str, updates: Sequence[Update]) -> bool:
     """Return whether ``upgrade --release-version`` would change exactly the levels of these updates."""
-    if KRAFT_VERSION in _get_levels_by_feature(updates) and not can_tool_read_configs(situation):
+    # A simulated restart hides that a node's configs came from its file, but the gates still get that file.
+    needs_files = "--server-properties" in situation.facts.connection.planner_options
+    if KRAFT_VERSION in _get_levels_by_feature(updates) and (needs_files or not can_tool_read_configs(situation)):
         # That form leaves the feature out if the tool cannot verify the voters' addresses itself.
         return False
     release_levels = upgrade_levels(version)
