@@ -19,16 +19,27 @@ class ImageReader(ControllerLookup):
     """An admin client for one command, whose checks share one reading of the metadata log."""
 
     _image: Image | None = None
+    _image_error: ClientError | None = None
 
     async def _read_image(self) -> Image:
         """Return the image of the log. Fetching it needs CLUSTER_ACTION permission, and access to the controllers."""
+        # A failure is kept too, since controllers that do not respond take a timeout each time.
+        if self._image_error is not None:
+            raise self._image_error
+        if self._image is None:
+            try:
+                self._image = await self._fetch_image()
+            except ClientError as error:
+                self._image_error = error
+                raise
+        return self._image
+
+    async def _fetch_image(self) -> Image:
         # These modules are slow to import, and most commands do not need them.
         from kafkaproto.client.remote_log import ImageConsumer
         from kafkaproto.kraft.log_reading.errors import LoadError
         from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
 
-        if self._image is not None:
-            return self._image
         if self._endpoint_type == BROKERS:
             # The controllers are often out of reach for a client of the brokers, so retries would only delay it.
             observer = await self.make_observer(replace(self._config, retries=0))
@@ -38,7 +49,6 @@ class ImageReader(ControllerLookup):
         consumer = ImageConsumer(Path("the metadata log"), self._schema_set, report=None, unknown=UnknownRecords())
         async with observer:
             try:
-                self._image = (await consumer.catch_up(observer)).image
+                return (await consumer.catch_up(observer)).image
             except LoadError as error:
                 raise ClientError(str(error)) from error
-        return self._image

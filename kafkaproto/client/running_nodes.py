@@ -87,8 +87,10 @@ class RunningNodesAdmin(ControllerStatusAdmin, ControllerLookup):
     async def survey_nodes(self, quorum: QuorumInfo, node_ids: Collection[int], names: list[str]) -> NodeSurvey:
         """Read the configs ``names`` of these running nodes, whatever their roles are."""
         survey = NodeSurvey()
-        observer_ids = {node_id for node_id in node_ids if not _is_voter(quorum, node_id)}
-        broker_ids = await self._ask_brokers(survey, observer_ids, names) if observer_ids else set()
+        # A combined voter shows its configs at either listener, and the client may reach only those of its own role.
+        is_at_brokers = self._endpoint_type == BROKERS
+        asked_ids = {node_id for node_id in node_ids if is_at_brokers or not _is_voter(quorum, node_id)}
+        broker_ids = await self._ask_brokers(survey, asked_ids, names) if asked_ids else set()
         remaining_ids = set(node_ids) - survey.configs.keys()
         await self._ask_controllers(survey, quorum, remaining_ids, names, possible_broker_ids=broker_ids)
         return survey

@@ -6,7 +6,7 @@ brokers count as far as they can be read.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import NamedTuple
 
@@ -52,21 +52,21 @@ class VoterAddressAdmin(ImageReader):
         if quorum.is_dynamic:
             return ConversionReading()
 
+        voter_ids = sorted(voter.replica_id for voter in quorum.voters)
         try:
             voters, failures = await self._probe_voters(quorum)
         except ClientError as error:
-            return ConversionReading(failure=str(error))
-        if quorum.leader_id in voters and not _can_convert(voters[quorum.leader_id]):
+            voters, failures = {}, dict.fromkeys(voter_ids, error)
+        # A combined voter shows its configs at its broker listener too.
+        nodes = voters | await self._probe_brokers(excluded_ids=voters.keys())
+        if quorum.leader_id in nodes and not _can_convert(nodes[quorum.leader_id]):
             return ConversionReading()
-
-        voter_ids = sorted(voter.replica_id for voter in quorum.voters)
-        nodes = voters | await self._probe_brokers(excluded_ids=voter_ids)
         voter_lists = {node_id: parse_voters(probe.static) for node_id, probe in nodes.items()}
 
         mismatches = []
-        reasons = [str(error) for error in failures.values()]
+        reasons = [str(error) for voter_id, error in failures.items() if voter_id not in nodes]
         for voter_id in voter_ids:
-            properties = _get_properties(voters.get(voter_id))
+            properties = _get_properties(nodes.get(voter_id))
             listener = next(iter(node_listeners.controller_listeners(properties)), None)
             address = _find_advertised_address(properties, listener)
             listings = [(owner_id, listed[voter_id]) for owner_id, listed in voter_lists.items() if voter_id in listed]
@@ -98,9 +98,11 @@ class VoterAddressAdmin(ImageReader):
         if self._endpoint_type != BROKERS:
             return await probe(self._discovery)
         async with await self.make_observer() as observer:
+            # The controllers are often closed to the clients of the brokers, which one attempt shows for all.
+            await observer.discovery.connect_to_any(observer.discovery.pool.make_node_deadline())
             return await probe(observer.discovery)
 
-    async def _probe_brokers(self, excluded_ids: Sequence[int]) -> dict[int, Probe]:
+    async def _probe_brokers(self, excluded_ids: Collection[int]) -> dict[int, Probe]:
         """Return the probes of the unfenced brokers that can be found and reached."""
         addresses = {}
         with suppress(ClientError):

@@ -12,7 +12,7 @@ from enum import Enum, auto
 from functools import lru_cache
 from typing import NamedTuple
 
-from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS
+from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.protocol.address_spelling import normalize_address
 from kafkaproto.protocol.addresses import Address
 
@@ -25,6 +25,13 @@ class BootstrapList(NamedTuple):
 
     config: str
     addresses: tuple[Address, ...]
+
+
+def choose_list(servers: tuple[Address, ...], voters: Mapping[int, Address]) -> BootstrapList | None:
+    """Return the list of a node with these bootstrap servers and static voters, or ``None`` if it has neither."""
+    if servers:
+        return BootstrapList(QUORUM_BOOTSTRAP_SERVERS, servers)
+    return BootstrapList(STATIC_VOTERS, tuple(voters.values())) if voters else None
 
 
 class Reach(Enum):
@@ -62,7 +69,7 @@ class LeaderSearch:
             self._informed_ids |= found_ids
             waiting_ids -= found_ids
 
-    def list_controllers(self, node_id: int, bootstrap_list: BootstrapList) -> list[int]:
+    def list_controllers(self, node_id: int | None, bootstrap_list: BootstrapList) -> list[int]:
         """Return the ids of the other controllers, running or stale, whose addresses a node's list has."""
         listed = _normalize(bootstrap_list.addresses)
         return [
@@ -71,8 +78,8 @@ class LeaderSearch:
             if controller_id != node_id and not listed.isdisjoint(addresses)
         ]
 
-    def judge(self, node_id: int, bootstrap_list: BootstrapList) -> Reach:
-        """Return what this list of a node leads to."""
+    def judge(self, node_id: int | None, bootstrap_list: BootstrapList) -> Reach:
+        """Return what this list of a node leads to. With a ``node_id``, the node's own address does not count."""
         listed_ids = self.list_controllers(node_id, bootstrap_list)
         if not listed_ids:
             return Reach.UNCERTAIN

@@ -41,7 +41,7 @@ async def check_conversion(admin: VoterAddressAdmin, arguments: argparse.Namespa
         f"{KRAFT_VERSION} is left out, since {reason}",
         *mismatches,
         f"a static quorum stays static; {KEEP_VOTERS_ADVICE}",
-        f"no upgrade needs a dynamic quorum; once the addresses are right, --feature {KRAFT_VERSION}=1 converts it",
+        f"no upgrade needs a dynamic quorum; if the addresses match, --feature {KRAFT_VERSION}=1 converts it",
     )
     return ConversionDecision(is_left_out=True, warnings=warnings)
 

@@ -40,7 +40,7 @@ that did change are reported. A rejection names the first blocking node:
                 or take the id out of the setting on every node.
 
 Enabling eligible.leader.replicas.version replaces the brokers' min.insync.replicas with one cluster-wide value. If that
-would lower a topic's value, or a needed value cannot be read, nothing is sent, and the way on is printed.
+would lower a topic's value, or a needed value cannot be read, nothing is sent, and the remedy is printed.
 
 kraft.version=1 makes a static quorum dynamic for good, so each voter must advertise its address in
 controller.quorum.voters. --release-version leaves the feature out if an address differs or cannot be read.

@@ -10,7 +10,7 @@ from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
 
-from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.errors import GuardError
 from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
@@ -24,6 +24,7 @@ from kafkaproto.kraft.diagnosis.leader_search import (
     BootstrapList,
     LeaderSearch,
     Reach,
+    choose_list,
     format_list_setting,
 )
 from kafkaproto.kraft.metadata.quorum import count_majority
@@ -70,10 +71,11 @@ async def check_voter_removal(
         removal = await _inspect(admin, voter_id, reads_lists=not accepts_lists)
         # A node that does not respond delays the inspection, so the majority is watched last.
         await _check_majority(admin, voter_id)
-        if removal.is_running:
-            _check_auto_join(removal, tool)
+        # The remedy for auto-join stops the voter, after which the lists would cause only a warning.
         if not accepts_lists:
             _check_lists(removal, tool)
+        if removal.is_running:
+            _check_auto_join(removal, tool)
 
 
 async def _inspect(admin: RunningNodesAdmin, voter_id: int, *, reads_lists: bool) -> _Removal:
@@ -87,7 +89,7 @@ async def _inspect(admin: RunningNodesAdmin, voter_id: int, *, reads_lists: bool
     observer_ids = _list_fetching(activity, quorum.observers)
 
     asked_ids = {voter_id} if is_running else set()
-    if reads_lists and observer_ids:
+    if reads_lists and (observer_ids or is_running):
         # A list may name a voter by the address that it binds, which only the voter's configs have.
         asked_ids.update(observer_ids, fetching_ids)
     survey = await admin.survey_nodes(quorum, asked_ids, _CONFIG_NAMES) if asked_ids else NodeSurvey()
@@ -152,7 +154,7 @@ def _check_auto_join(removal: _Removal, tool: str) -> None:
 
 
 def _check_lists(removal: _Removal, tool: str) -> None:
-    """Check that each running observer can find the next leader once the voter has stopped."""
+    """Check that each running observer, and the voter's own broker, can find the next leader without the voter."""
     survey = removal.survey
     lists = {node_id: _read_list(survey.configs.get(node_id)) for node_id in removal.observer_ids}
     search = LeaderSearch(
@@ -161,6 +163,11 @@ def _check_lists(removal: _Removal, tool: str) -> None:
         observer_lists={node_id: lists[node_id] for node_id in lists if _may_be_controller(survey, node_id)},
     )
     reaches = {node_id: search.judge(node_id, known) for node_id, known in lists.items() if known is not None}
+    own_configs = survey.configs.get(removal.voter_id, {})
+    own_list = _read_list(own_configs)
+    if BROKER in node_listeners.split_list(own_configs.get(PROCESS_ROLES, "")) and own_list is not None:
+        # Its broker becomes an observer too, and may have no entry but the address of its own controller.
+        reaches[removal.voter_id] = search.judge(None, own_list)
     correction = _format_correction(removal)
 
     if unread_ids := sorted(lists.keys() - reaches.keys()):
@@ -171,7 +178,7 @@ def _check_lists(removal: _Removal, tool: str) -> None:
         print_error(
             tool,
             f"warning: the list of controllers of {format_ids('node', uncertain_ids)} has no known address of one. "
-            f"That is in order if an entry leads to the voters, as a load balancer does. Otherwise set {correction}",
+            f"That is fine if an entry leads to the voters, as a load balancer does. Otherwise set {correction}",
         )
     if stranded_ids := [node_id for node_id, reach in reaches.items() if reach is Reach.NONE]:
         finding = (
@@ -198,10 +205,9 @@ def _read_list(configs: Mapping[str, str] | None) -> BootstrapList | None:
     if configs is None:
         return None
     with suppress(ValueError):
-        if node_listeners.split_list(servers := configs.get(QUORUM_BOOTSTRAP_SERVERS, "")):
-            return BootstrapList(QUORUM_BOOTSTRAP_SERVERS, parse_addresses(servers))
-        if voters := parse_voter_list(configs.get(STATIC_VOTERS, "")):
-            return BootstrapList(STATIC_VOTERS, tuple(voters.values()))
+        text = configs.get(QUORUM_BOOTSTRAP_SERVERS, "")
+        servers = parse_addresses(text) if node_listeners.split_list(text) else ()
+        return choose_list(servers, parse_voter_list(configs.get(STATIC_VOTERS, "")))
     return None
 
 

@@ -6,6 +6,7 @@ import pytest
 
 from kafkaproto.client.blocking import AdminClient
 from mockcontroller import running, running_cluster
+from tests.support.closed_address import reserve_address
 from tests.support.commands.command_lines import run_line
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
@@ -115,3 +116,16 @@ def test_release_that_cannot_convert_is_not_checked(options, code):
         result = upgrade(mock, options)
     assert result.code == code
     assert "the quorum is still static" in result.err
+
+
+@pytest.mark.parametrize("is_wrong", [False, True])
+def test_combined_voters_are_checked_although_the_controllers_are_unreachable(is_wrong):
+    with running_quorum() as mock, reserve_address() as closed:
+        if is_wrong:
+            list_another_address(mock)
+        mappings = " ".join(f"--connect-to {address}={closed}" for address in mock.bootstrap.split(","))
+        code, _, err = run_line(
+            f"kafka-features --bootstrap-server {mock.bootstrap_server} {mappings} upgrade {FEATURE}"
+        )
+        assert (code, "warning" in err) == (int(is_wrong), False)
+        assert is_dynamic(mock) is not is_wrong

@@ -9,6 +9,7 @@ from kafkaproto.common.constants import AUTO_JOIN, QUORUM_BOOTSTRAP_SERVERS, STA
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.client.tools.quorum_runs import expect_error_line, find_directory_id, list_received_keys
+from tests.support.closed_address import reserve_address
 from tests.support.commands.command_lines import run_line
 
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
@@ -41,10 +42,10 @@ def set_list(cluster, node_id, *listed_ids):
     configure(cluster, node_id, {QUORUM_BOOTSTRAP_SERVERS: format_addresses(cluster, *listed_ids)})
 
 
-def remove(cluster, voter_id, options="", through="--bootstrap-controller"):
+def remove(cluster, voter_id, options="", through="--bootstrap-controller", connection=""):
     address = cluster.bootstrap if through == "--bootstrap-controller" else cluster.bootstrap_server
     target = f"-i {voter_id} -d={find_directory_id(cluster, voter_id)}"
-    return run_line(f"kafka-metadata-quorum {through} {address} remove-controller {target} {options}")
+    return run_line(f"kafka-metadata-quorum {through} {address} {connection} remove-controller {target} {options}")
 
 
 def expect_rejection(cluster, result):
@@ -162,7 +163,7 @@ def test_list_with_a_load_balancer_gets_only_a_warning(cluster):
 @either_bootstrap
 def test_unreadable_configs_get_only_warnings(cluster, through):
     cluster.fault("DescribeConfigs", error="CLUSTER_AUTHORIZATION_FAILED", times="always")
-    auto_join_warning, list_warning = expect_removal(remove(cluster, 3, through=through)).splitlines()
+    list_warning, auto_join_warning = expect_removal(remove(cluster, 3, through=through)).splitlines()
     assert f"warning: cannot check whether controller 3 has {AUTO_JOIN}=true" in auto_join_warning
     assert f"warning: cannot check whether the {QUORUM_BOOTSTRAP_SERVERS} of nodes 4, 5" in list_warning
     assert "CLUSTER_AUTHORIZATION_FAILED" in list_warning
@@ -172,3 +173,30 @@ def test_list_of_an_observing_controller_is_read_without_the_log(cluster):
     set_list(cluster, 4, 3)
     cluster.fault("Fetch", error="CLUSTER_AUTHORIZATION_FAILED", times="always")
     assert "node 4 could not find" in expect_rejection(cluster, remove(cluster, 3))
+
+
+@pytest.mark.parametrize(
+    ("roles", "listed_ids", "is_kept"),
+    [("broker,controller", [3], True), ("broker,controller", [3, 1], False), ("controller", [3], False)],
+)
+def test_voter_is_kept_if_its_own_broker_lists_no_other(cluster, roles, listed_ids, is_kept):
+    configure(cluster, 3, {"process.roles": roles, QUORUM_BOOTSTRAP_SERVERS: format_addresses(cluster, *listed_ids)})
+    result = remove(cluster, 3)
+    if is_kept:
+        assert "node 3 could not find the next leader" in expect_rejection(cluster, result)
+    else:
+        assert expect_removal(result) == ""
+
+
+def test_list_is_reported_before_auto_join_since_a_stop_would_hide_it(cluster):
+    configure(cluster, 3, {AUTO_JOIN: "true"})
+    set_list(cluster, 4, 3)
+    assert "node 4 could not find" in expect_rejection(cluster, remove(cluster, 3))
+
+
+def test_auto_join_of_a_combined_voter_is_read_although_the_controllers_are_unreachable(cluster):
+    configure(cluster, 3, {AUTO_JOIN: "true"})
+    with reserve_address() as closed:
+        mappings = " ".join(f"--connect-to {address}={closed}" for address in cluster.bootstrap.split(","))
+        result = remove(cluster, 3, through="--bootstrap-server", connection=mappings)
+    assert f"{AUTO_JOIN}=true, so it would be a voter again" in expect_rejection(cluster, result)

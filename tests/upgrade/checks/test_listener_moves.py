@@ -75,3 +75,10 @@ def test_broker_must_not_use_a_listener_that_the_voter_set_lacks():
     (finding,) = apply_rule(voter_addresses_match_configs, facts)
 
     assert finding.node_ids == (4,)
+
+
+@pytest.mark.parametrize("dynamic", [False, True])
+def test_only_node_may_move_directly(dynamic):
+    facts = write_listeners(build_cluster(voters=(1,), dynamic=dynamic), (1,), NEW)
+
+    assert not any(finding.is_violation for finding in apply_rule(voter_addresses_match_configs, facts))

@@ -6,8 +6,6 @@ Voter N listens on cN:9093.
 An `Unknown` fact is ``inherent`` if the planner's input does not show it, as opposed to a failed read.
 """
 
-from dataclasses import replace
-
 import pytest
 
 from kafkaproto.kraft.metadata.registrations import Endpoint
@@ -38,18 +36,9 @@ def test_static_quorum_is_not_converted_by_default():
     assert "can make this static quorum dynamic" in unrequested.warnings[0].text
 
 
-def test_conversion_names_kraft_version_if_kafka_features_could_not_read_the_addresses():
+def test_conversion_names_kraft_version_since_the_release_form_may_leave_it_out():
     facts = build_cluster("4.2", dynamic=False, level="4.1")
-    from_file = facts.with_static_configs({1: replace(facts.get_static_config(1), is_from_file=True)})
-    assert "--release-version" in plan(facts, version="4.2", dynamic_quorum=True).steps[-1].command
-    assert "--feature kraft.version=1" in plan(from_file, version="4.2", dynamic_quorum=True).steps[-1].command
-
-
-def test_conversion_after_restarts_names_kraft_version_if_the_plan_needed_files():
-    facts = build_cluster("4.1", dynamic=False)
-    connection = facts.connection._replace(planner_options=("--server-properties", "1=server.properties"))
-    command = plan(replace(facts, connection=connection), version="4.2", dynamic_quorum=True).steps[-1].command
-    assert "--feature kraft.version=1" in command
+    assert "--feature kraft.version=1" in plan(facts, version="4.2", dynamic_quorum=True).steps[-1].command
 
 
 def test_static_quorum_is_converted_on_request_with_or_without_an_upgrade():

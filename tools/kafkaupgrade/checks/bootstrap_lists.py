@@ -7,8 +7,13 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
-from kafkaproto.common.constants import QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
-from kafkaproto.kraft.diagnosis.leader_search import BootstrapList, LeaderSearch, Reach, format_list_setting
+from kafkaproto.kraft.diagnosis.leader_search import (
+    BootstrapList,
+    LeaderSearch,
+    Reach,
+    choose_list,
+    format_list_setting,
+)
 from kafkaproto.protocol.addresses import Address
 from kafkaupgrade.checks.rules.addresses import find_recorded_address
 from kafkaupgrade.facts.cluster import Properties
@@ -30,12 +35,10 @@ def read_list(properties: Properties | Unknown) -> BootstrapList | Unknown:
     servers = read_bootstrap_servers(properties)
     if isinstance(servers, Unknown):
         return servers
-    if servers:
-        return BootstrapList(QUORUM_BOOTSTRAP_SERVERS, servers)
-    voter_list = read_voter_list(properties)
+    voter_list = {} if servers else read_voter_list(properties)
     if isinstance(voter_list, Unknown):
         return voter_list
-    return BootstrapList(STATIC_VOTERS, tuple(voter_list.values())) if voter_list else _UNSET
+    return choose_list(servers, voter_list) or _UNSET
 
 
 def has_dynamic_voters(situation: Situation) -> bool:

@@ -22,6 +22,9 @@ from kafkaupgrade.facts.unknown import Unknown
 
 def report_early_moves(situation: Situation) -> Iterator[Finding]:
     """Yield a finding for each listener that nodes would use before every voter has it."""
+    if len(situation.members) == 1:
+        # The only node connects to no other.
+        return
     ids_by_name: dict[str, list[int]] = {}
     for member in situation.members.values():
         name = _find_new_listener(situation, member)

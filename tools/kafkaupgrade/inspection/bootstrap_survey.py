@@ -33,6 +33,7 @@ T = TypeVar("T")
 
 _RESPONSE_S = 2.0
 """How long an address may take to respond. The facts of a gate become that much older if a node hangs."""
+_NO_LEADER_FOUND = "it does not lead, and has named no leader that responds; naming one needs ALTER on the cluster"
 
 
 @dataclass(slots=True)
@@ -101,7 +102,7 @@ class BootstrapSurvey:
             view.described_at = view.address
         except ClientError as error:
             view.is_follower = isinstance(error, AdminError) and error.code == ErrorCode.NOT_LEADER_OR_FOLLOWER
-            view.failure = str(error).rstrip(". ")
+            view.failure = _NO_LEADER_FOUND if view.is_follower else str(error).rstrip(". ")
 
     async def _ask_leaders(self, views: Sequence[_View]) -> None:
         """Give each follower the quorum of the leader that it names. Most lists have that leader's address too."""

@@ -17,7 +17,6 @@ from kafkaproto.protocol.releases import (
 )
 from kafkaproto.tools.kafka.feature_levels import upgrade_levels
 from kafkaupgrade.checks.finalization import find_obstacles, select_downgrades
-from kafkaupgrade.checks.rules.min_isr import can_tool_read_configs
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.planning.steps import Phase, Step
 
@@ -35,9 +34,7 @@ def plan_finalization(situation: Situation, updates: Sequence[Update]) -> Step:
 
 def _is_whole_release(situation: Situation, version: str, updates: Sequence[Update]) -> bool:
     """Return whether ``upgrade --release-version`` would change exactly the levels of these updates."""
-    # A simulated restart hides that a node's configs came from its file, but the gates still get that file.
-    needs_files = "--server-properties" in situation.facts.connection.planner_options
-    if KRAFT_VERSION in _get_levels_by_feature(updates) and (needs_files or not can_tool_read_configs(situation)):
+    if KRAFT_VERSION in _get_levels_by_feature(updates):
         # That form leaves the feature out if the tool cannot verify the voters' addresses itself.
         return False
     release_levels = upgrade_levels(version)

@@ -67,7 +67,7 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     change = predict_min_isr(brokers, _find_dynamic_value(situation, ALL_BROKERS.name), leader_values)
     common_value = change.common_value
     if common_value is not None and change.results == {common_value}:
-        needs_pin = not (change.is_cluster_wide or situation.goal.is_for_apply or can_tool_read_configs(situation))
+        needs_pin = not (change.is_cluster_wide or situation.goal.is_for_apply or _can_tool_read_configs(situation))
         return MinIsr(pin=common_value if needs_pin else None)
 
     warning = _describe_change(change)
@@ -83,7 +83,7 @@ def compare_min_isr(situation: Situation) -> MinIsr:
     return MinIsr(safe=False, warning=f"{warning} The plan leaves this feature out; to include it, {remedy}.")
 
 
-def can_tool_read_configs(situation: Situation) -> bool:
+def _can_tool_read_configs(situation: Situation) -> bool:
     """Return whether ``kafka-features`` can read the static configs that the planner has.
 
     That tool has neither the nodes' files, nor separate client settings for brokers and controllers.
