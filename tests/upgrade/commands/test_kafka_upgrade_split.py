@@ -83,8 +83,9 @@ def test_brokers_show_the_quorums_that_they_forward_to(start):
     check_blocked_by_split(f"health --bootstrap-server {','.join(servers)}", *servers)
 
 
-def test_expected_cluster_id_does_not_hide_the_other_cluster(start):
-    other, expected = start(cluster_id=OTHER_CLUSTER_ID), start()
+@pytest.mark.parametrize("level", ["4.2", "3.6"], ids=["with DescribeCluster", "without it"])
+def test_expected_cluster_id_does_not_hide_the_other_cluster(start, level):
+    other, expected = start(cluster_id=OTHER_CLUSTER_ID, metadata_version=level), start(metadata_version=level)
     option = f"--expect-cluster-id {CLUSTER_ID}"
 
     check_blocked_by_split(

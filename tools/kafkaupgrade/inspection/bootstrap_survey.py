@@ -16,10 +16,12 @@ import trio
 
 from kafkaproto.client import fetch_activity
 from kafkaproto.client.cluster_description import is_broker, try_description
+from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, ClientError
 from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.pool import ConnectionPool
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
+from kafkaproto.client.raft_fetch import confirm_cluster_id
 from kafkaproto.client.views import Node
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.addresses import Address, parse_addresses
@@ -98,11 +100,26 @@ class BootstrapSurvey:
                 view.cluster_id = description.cluster_id
                 # A broker names any broker as the controller.
                 view.named_leader = None if is_broker(connection) else description.node(description.controller_id)
-            view.quorum = await read_quorum(connection, deadline)
-            view.described_at = view.address
+            if await self._may_describe_quorum(view, connection, deadline):
+                view.quorum = await read_quorum(connection, deadline)
+                view.described_at = view.address
+            else:
+                view.failure = "it has not confirmed the expected cluster id"
         except ClientError as error:
             view.is_follower = isinstance(error, AdminError) and error.code == ErrorCode.NOT_LEADER_OR_FOLLOWER
             view.failure = _NO_LEADER_FOUND if view.is_follower else str(error).rstrip(". ")
+
+    async def _may_describe_quorum(self, view: _View, connection: Connection, deadline: float) -> bool:
+        """Return whether a node is in the expected cluster, if any. Another cluster is asked only for its id."""
+        expected_id = self._pool.config.expect_cluster_id
+        if expected_id is None:
+            return True
+        if view.cluster_id is None and not is_broker(connection):
+            # A controller that does not return its cluster id still confirms or denies one.
+            matches = await confirm_cluster_id(connection, expected_id, deadline)
+            if matches is not None:
+                view.cluster_id = expected_id if matches else f"other than {expected_id}"
+        return view.cluster_id == expected_id
 
     async def _ask_leaders(self, views: Sequence[_View]) -> None:
         """Give each follower the quorum of the leader that it names. Most lists have that leader's address too."""

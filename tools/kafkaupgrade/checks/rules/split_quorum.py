@@ -53,7 +53,8 @@ def _list_other_voter_sets(situation: Situation) -> Iterator[tuple[int, str]]:
     The voters of a dynamic quorum may all have been replaced since such a file was written.
     """
     facts = situation.facts
-    if facts.quorum.is_dynamic is not False or facts.quorum.has_leader is not True:
+    quorum = facts.quorum
+    if quorum.is_dynamic is not False or quorum.has_leader is not True or isinstance(quorum.voters, Unknown):
         return
     sources: list[tuple[int, str, frozenset[int]]] = []
     for node_id, config in facts.static_configs.items():
