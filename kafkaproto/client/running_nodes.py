@@ -85,12 +85,16 @@ class RunningNodesAdmin(ControllerStatusAdmin, ControllerLookup):
         return node is None or (self._discovery.book.is_dialable(node.address) and await self._probe(node) in VACATED)
 
     async def survey_nodes(self, quorum: QuorumInfo, node_ids: Collection[int], names: list[str]) -> NodeSurvey:
-        """Read the configs ``names`` of these running nodes, whatever their roles are."""
+        """Read the configs ``names`` of these running nodes, whatever their roles are. ``names`` has process.roles."""
         survey = NodeSurvey()
         # A combined voter shows its configs at either listener, and the client may reach only those of its own role.
         is_at_brokers = self._endpoint_type == BROKERS
         asked_ids = {node_id for node_id in node_ids if is_at_brokers or not _is_voter(quorum, node_id)}
         broker_ids = await self._ask_brokers(survey, asked_ids, names) if asked_ids else set()
+        for voter in quorum.voters:
+            # A separate broker may have the id of a voter.
+            if CONTROLLER not in split_list(survey.configs.get(voter.replica_id, {}).get(PROCESS_ROLES, "")):
+                survey.configs.pop(voter.replica_id, None)
         remaining_ids = set(node_ids) - survey.configs.keys()
         await self._ask_controllers(survey, quorum, remaining_ids, names, possible_broker_ids=broker_ids)
         return survey

@@ -200,3 +200,15 @@ def test_auto_join_of_a_combined_voter_is_read_although_the_controllers_are_unre
         mappings = " ".join(f"--connect-to {address}={closed}" for address in cluster.bootstrap.split(","))
         result = remove(cluster, 3, through="--bootstrap-server", connection=mappings)
     assert f"{AUTO_JOIN}=true, so it would be a voter again" in expect_rejection(cluster, result)
+
+
+def test_broker_that_has_the_id_of_the_voter_does_not_hide_its_auto_join(cluster):
+    responses = iter([{"process.roles": "broker"}, {"process.roles": "controller", AUTO_JOIN: "true"}])
+
+    def describe_broker_then_controller(response):
+        values = next(responses)
+        configs = [DescribeConfigsResourceResult(name=name, value=value) for name, value in values.items()]
+        response.results[0].configs = configs
+
+    cluster.fault("DescribeConfigs", node=3, edit=describe_broker_then_controller, times=2)
+    assert "a voter again" in expect_rejection(cluster, remove(cluster, 3, through="--bootstrap-server"))
