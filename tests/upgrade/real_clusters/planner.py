@@ -80,7 +80,7 @@ def predict(cluster, target, *options):
     parsed = kafka_upgrade.build_parser().parse_args(arguments)
     inputs = upgrade_options.build_inputs(parsed, kafka_upgrade.PROGRAM)
     facts = upgrade_options.inspect_source(parsed.source, inputs, kafka_upgrade.PROGRAM)
-    goal = replace(upgrade_options.build_goal(parsed), predicts_kafka=True)
+    goal = replace(upgrade_options.build_goal(parsed, kafka_upgrade.PROGRAM), predicts_kafka=True)
     report = render_json(plan_upgrade(facts, goal))
     cluster.log(f"prediction for {shlex.join(arguments)}\n{json.dumps(report)}")
     return report
