@@ -275,4 +275,5 @@ async def test_exempt_topic_leaves_the_others_compared(tmp_path):
         await cluster.apply()
 
         assert await list_outcomes(cluster, exempt_topics=["orders"]) == ["passed"] * 4
+        assert await list_outcomes(cluster, exempt_topics="orders") == ["passed"] * 4
         assert await list_outcomes(cluster, exempt_topics=["other"]) == ["passed", "passed", "blocked", "blocked"]

@@ -90,7 +90,8 @@ async def wait_for_gate(
     async with aclosing(ClusterAccess(Inputs(**options), cluster_id=None, approval=None)) as access:
         extend = None
         if stored is not None:
-            extend = partial(_compare_records, access, stored, frozenset(exempt_topics), is_waiting=bool(wait_s))
+            topics = frozenset([exempt_topics] if isinstance(exempt_topics, str) else exempt_topics)
+            extend = partial(_compare_records, access, stored, topics, is_waiting=bool(wait_s))
         with clock.wait("reading the cluster", limit_s=wait_s or math.inf) as wait:
             return await repeat_check(
                 access.inspect_for_gate,
