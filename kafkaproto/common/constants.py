@@ -45,6 +45,7 @@ QUORUM_BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
 AUTO_JOIN = "controller.quorum.auto.join.enable"
 PRINCIPAL_MAPPING_RULES = "ssl.principal.mapping.rules"
 MIN_INSYNC_REPLICAS = "min.insync.replicas"
+CORDONED_LOG_DIRS = "cordoned.log.dirs"
 LISTENER_PREFIX = "listener.name."
 """The prefix of a config that applies to one listener."""
 

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.common.command_options import OptionError
-from kafkaproto.common.constants import SecurityProtocol
+from kafkaproto.common.constants import CORDONED_LOG_DIRS, SecurityProtocol
 from kafkaproto.config.node_listeners import (
     ADVERTISED,
     LISTENERS,
@@ -40,7 +40,6 @@ CORDONED_LOG_DIRS_VERSION = 5
 STATIC_CONFIGS_VERSION = 6
 NEWEST_REGISTRATION = 6
 
-CORDONED_LOG_DIRS = "cordoned.log.dirs"
 DEFAULT_LISTENER = "PLAINTEXT://127.0.0.1:9092"
 UNSERVED_ADDRESS = "127.0.0.1:1"
 """The address of each listener of a file, whose own address could lead clients to a production broker."""

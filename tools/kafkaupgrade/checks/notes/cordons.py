@@ -8,6 +8,7 @@ from __future__ import annotations
 import posixpath
 from collections.abc import Iterator
 
+from kafkaproto.common.constants import CORDONED_LOG_DIRS
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.precedence import DIRECTORY_CONFIGS, LOG_DIRS, list_directories
 from kafkaproto.kraft.diagnosis.advice import Advice
@@ -18,7 +19,6 @@ from kafkaupgrade.facts.members import Member
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 
-CORDONED_LOG_DIRS = "cordoned.log.dirs"
 _ALL_DIRECTORIES = ["*"]
 
 

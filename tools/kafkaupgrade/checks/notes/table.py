@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from kafkaproto.common.constants import AUTO_JOIN, TRANSACTIONS_TOPIC
+from kafkaproto.common.constants import AUTO_JOIN, CORDONED_LOG_DIRS, TRANSACTIONS_TOPIC
 from kafkaproto.kraft.controller_rules.release_changes import JWKS_URL
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL
 from kafkaupgrade.checks.notes import authentication, auto_join, conditions, cordons, request_logging
@@ -209,7 +209,7 @@ NOTICES: Mapping[str, Notice] = {
     ),
     "dormant-cordon": Notice(
         "4.3",
-        f"Finalizing activates {cordons.CORDONED_LOG_DIRS}, which has no effect so far. Those directories then take no "
+        f"Finalizing activates {CORDONED_LOG_DIRS}, which has no effect so far. Those directories then take no "
         "new replicas.",
         source="KIP-1066; measured on 4.4.0",
         role=Role.BROKER,
