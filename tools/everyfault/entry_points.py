@@ -74,6 +74,7 @@ if TYPE_CHECKING:
         output_http: str
         input_command: str | Sequence[str]
         instances: int
+        invent_records: bool
 
 
 # pytest would show the arguments of these frames, and so the user's command line.

@@ -64,7 +64,7 @@ def test_pass_points_to_its_warnings():
 def test_wrong_cases_come_last_and_only_the_verdict_and_the_totals_follow():
     text = str(build_report(OK, LOST, risks=[RISK], warnings=["slow"]))
 
-    parts = (OK.name, "warning: slow", "not tried:", "risk latest:", f"1 lost: {MARKUP}", "to reproduce", "usual cause")
+    parts = (OK.name, "warning: slow", "risk latest:", "not tried:", f"1 lost: {MARKUP}", "to reproduce", "usual cause")
     assert sorted(parts, key=text.index) == list(parts)
     assert text.splitlines()[-2:] == [
         "The application loses records in 1 of 2 cases.",

@@ -5,6 +5,7 @@ from __future__ import annotations
 import argparse
 import textwrap
 
+from everyfault.application.faults.situations.copies import DEFAULT_RECORDS
 from everyfault.application.faults.syntax import format_defaults, format_names_for_help
 from everyfault.application.model.settings import INPUT_FORMATS, RECORD_PARTS, SERVICE_BROKER_COUNT
 from everyfault.cases.fault_specs import DEFAULT_FAULTS
@@ -127,7 +128,7 @@ def _describe_faults() -> str:
             "broker-errors injects errors that clients should retry, such as NOT_COORDINATOR.",
             f"These need real brokers: {format_names_for_help(needs_service=False)}.",
             f"These need --service: {format_names_for_help(needs_service=True)}.",
-            "With backlog, leader-churn and group-churn, the service gets invented records.",
+            "backlog, leader-churn and group-churn invent records, so they run only by name or with --invent-records.",
         ),
         "default faults": (
             f"An admin client gets {DEFAULT_FAULTS.replace(',', ', ')}.",
@@ -210,6 +211,12 @@ def _add_input_options(parser: argparse.ArgumentParser) -> None:
         metavar="COMMAND",
         help="run this once in each run to call a service; it prints the id of each accepted call on a line, and "
         "retries only a refused connection; default: none",
+    )
+    group.add_argument(
+        "--invent-records",
+        action="store_true",
+        help=f"add the cases that each give a service up to {DEFAULT_RECORDS:,} copies of its input with new ids; the "
+        "service passes them on to each database and API that it uses",
     )
     group.add_argument(
         "--keys",

@@ -23,6 +23,8 @@ from kafkaproto.common.wording import format_count
 if TYPE_CHECKING:
     from rich.console import Console
 
+    from everyfault.cases.risks import Risk
+
 _GAP = 2
 _SMALL_SCREEN = os.terminal_size((80, 24))
 _STYLES = {Tone.GOOD: "green", Tone.WARNING: "yellow", Tone.BAD: "red", Tone.MUTED: "dim"}
@@ -81,9 +83,13 @@ def _list_overview_lines(report: Report, width: int) -> Iterator[Text]:
     for note in report.notes:
         yield Text.assemble("\n", ("warning:", "yellow"), " ", note)
     yield Text()
+    yield from (Text.assemble(_format_risk(risk), "\n") for risk in report.risks if not risk.fails)
     yield from map(Text, _list_coverage_lines(report))
-    for risk in sorted(report.risks, key=lambda risk: risk.fails):
-        yield Text.assemble("\n", (f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
+    yield from (Text.assemble("\n", _format_risk(risk)) for risk in report.failing_risks)
+
+
+def _format_risk(risk: Risk) -> Text:
+    return Text.assemble((f"{risk.title}:", "bold red" if risk.fails else "bold yellow"), " ", risk.text)
 
 
 def _list_coverage_lines(report: Report) -> list[str]:

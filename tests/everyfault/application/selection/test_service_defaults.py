@@ -76,8 +76,9 @@ def test_backlog_displaces_no_case_that_finds_a_defect():
     attempt = build_attempt("JoinGroup", "Fetch", *["Produce", "TxnOffsetCommit", "EndTxn", "OffsetCommit"] * 20)
     log = InputLog(fed_topics=[INPUT_TOPIC])
     run = build_run(ids, attempt, inputs=ids, writes=[build_write(ids)], input_log=log, latest_remedy="committed")
+    baseline = build_baseline(run, service=True, invent_records=True)
 
-    names = list(map(format_case, select_service_cases(build_baseline(run, service=True), PLAN, 2).cases))
+    names = list(map(format_case, select_service_cases(baseline, PLAN, 2).cases))
 
     assert len(names) == 20
     assert {*(defect.case for defect in DEFECTS), *SITUATIONS, "backlog@Input#9"} <= set(names)
@@ -88,7 +89,9 @@ def test_topic_that_the_limit_leaves_without_a_rejection_is_named():
 
 
 def test_cases_of_two_instances_come_on_top():
-    assert list_names(instances=2) == [*list_names(), "handover@Input#5", "takeover@Input#5", "group-churn@Input#9"]
+    further_names = ["handover@Input#5", "takeover@Input#5", "group-churn@Input#9"]
+
+    assert list_names(instances=2, invent_records=True) == [*list_names(invent_records=True), *further_names]
 
 
 def test_all_keeps_each_default_case():
@@ -154,6 +157,7 @@ def test_no_pair_has_a_situation():
         ({"instances": 3}, "--instances: must be 1 or 2"),
         ({"instances": True}, "--instances: must be 1 or 2"),
         ({"instances": 2, "service": False}, "--instances requires --service"),
+        ({"invent_records": True, "service": False}, "--invent-records requires --service"),
         ({"faults": "handover"}, "requires --instances 2"),
         ({"faults": "resume", "service": False}, "requires --service"),
         ({"faults": "resume@Produce"}, "applies only to Input"),

@@ -10,13 +10,10 @@ from everyfault.application.explain.run_reports import report_run
 from everyfault.application.explain.summary import Summary
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import InputLog
-from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.model.sources import Outputs
 from everyfault.application.selection.service_cases import select_service_cases
-from everyfault.application.subject.application import Application
 from everyfault.cases.points import format_case
 from everyfault.modes import build_settings
-from everyfault.process.client_under_test import Command
 from everyfault.process.placeholders import INPUT_TOPIC, OUTPUT_TOPIC
 from kafkaproto.common.command_options import OptionError
 from mockcontroller.node.plan import Plan
@@ -165,7 +162,7 @@ def test_output_without_a_link_is_reported_as_not_tried():
 
 def select(usual=USUAL, **settings):
     """Return whether the service gets a backlog, and what the report says about a backlog that is not tried."""
-    baseline = build_baseline(usual, service=True, input="orders", **settings)
+    baseline = build_baseline(usual, service=True, input="orders", invent_records=True, **settings)
     selection = select_service_cases(baseline, PLAN, 2)
     not_tried = Summary(baseline).build_report([], selection).coverage.not_tried
     return CASE in map(format_case, selection.cases), "".join(
@@ -181,39 +178,17 @@ def build_paced(*gaps_s):
     return build_copied(ORIGINALS, 4, attempt, writes=writes)
 
 
-SINK = replace(USUAL, outputs=Outputs(has_command=True), lines=build_entries(ORIGINALS))
-
-
 @pytest.mark.parametrize("usual", [build_paced(0.1, 0.1, 0.1), build_paced(0.01, 30, 0.01)], ids=["quick", "timer"])
-def test_service_that_is_quick_enough_gets_a_backlog_by_default(usual):
+def test_service_that_is_quick_enough_gets_a_backlog(usual):
     assert select(usual)[0]
 
 
-@pytest.mark.parametrize(("usual", "reason"), [(build_paced(1, 1, 1), "13 minutes"), (SINK, "throwaway")])
-def test_backlog_that_is_slow_or_may_reach_a_real_store_must_be_named(usual, reason):
-    is_selected, text = select(usual)
+def test_slow_backlog_must_be_named():
+    usual = build_paced(1, 1, 1)
 
-    assert (is_selected, reason in text, "--faults backlog" in text) == (False, True, True)
+    assert select(usual) == (False, "a backlog (it would take about 13 minutes; --faults backlog tries it)")
     assert not select(usual, faults="all")[0]
     assert select(usual, faults="backlog")[0]
-
-
-@pytest.mark.parametrize(
-    ("written_file", "read_file", "is_default"),
-    [
-        ("{work_dir}/orders.log", "{work_dir}/orders.log", True),
-        ("{work_dir}/checkpoint", "orders.log", False),
-        ("orders.log", "{work_dir}/orders.log", False),
-        ("${work_dir}/orders.log", "${work_dir}/orders.log", False),
-    ],
-)
-def test_sink_gets_a_backlog_by_default_if_both_commands_use_the_work_directory(written_file, read_file, is_default):
-    command = Command(["sink", "{bootstrap_server}", INPUT_TOPIC, written_file])
-    application = Application(command, None, DeliverySettings(service=True, output_command=["cat", read_file]))
-
-    is_selected, text = select(replace(SINK, outputs=application.outputs))
-
-    assert (is_selected, "throwaway" in text) == (is_default, not is_default)
 
 
 def test_backlog_needs_a_certain_link():
@@ -248,10 +223,3 @@ def test_size_for_which_the_ids_do_not_suffice_is_reported():
 def test_invalid_backlog_is_rejected(faults, message):
     with pytest.raises(OptionError, match=message):
         build_settings({"service": True, "faults": faults}, {"real_brokers": 1})
-
-
-@pytest.mark.parametrize(("pattern", "is_default"), [(None, False), ("A.*", True)])
-def test_service_of_which_only_the_log_is_judged_gets_no_invented_records(pattern, is_default):
-    baseline = build_baseline(build_copied(ORIGINALS, 4, prints=True), service=True, compare_pattern=pattern)
-
-    assert (CASE in map(format_case, select_service_cases(baseline, PLAN, 2).cases)) == is_default

@@ -7,13 +7,12 @@ import pytest
 from everyfault.application.explain.summary import Summary
 from everyfault.application.model.fault_log import FaultLog
 from everyfault.application.model.input_log import Step
-from everyfault.application.model.sources import Outputs
 from everyfault.application.selection.service_cases import select_service_cases
 from everyfault.cases.points import format_case
 from everyfault.process.placeholders import INPUT_TOPIC
 from mockcontroller.node.plan import Plan
-from tests.everyfault.application.runs import build_baseline, build_entries
-from tests.everyfault.application.verdict.backlog_runs import IDS, ONE_COPY_EACH, ORIGINALS, USUAL, build_copied
+from tests.everyfault.application.runs import build_baseline
+from tests.everyfault.application.verdict.backlog_runs import IDS, ONE_COPY_EACH, USUAL, build_copied
 from tests.everyfault.application.verdict.situation_runs import build_stall, run_situation
 
 CASE = "leader-churn@Input#5"
@@ -63,7 +62,7 @@ def test_stall_that_the_copies_alone_cause_is_only_a_risk():
 
 def select(usual):
     """Return the names of the default cases, and what the report says about a churn that is not tried."""
-    baseline = build_baseline(usual, service=True, input="orders")
+    baseline = build_baseline(usual, service=True, input="orders", invent_records=True)
     selection = select_service_cases(baseline, Plan.of({"real_brokers": 2, "proxy_brokers": True}), 2)
     not_tried = Summary(baseline).build_report([], selection).coverage.not_tried
     return list(map(format_case, selection.cases)), "".join(line for line in not_tried if "leader changes" in line)
@@ -76,12 +75,11 @@ def test_leader_churn_follows_the_backlog():
 
 
 UNREPLICATED = replace(USUAL, logs={**USUAL.logs, INPUT_TOPIC: USUAL.logs[INPUT_TOPIC]._replace(has_replicas=False)})
-SINK = replace(USUAL, outputs=Outputs(has_command=True), lines=build_entries(ORIGINALS))
 
 
 @pytest.mark.parametrize(
     ("usual", "reason"),
-    [(UNREPLICATED, "--real-brokers 2"), (SINK, "throwaway"), (build_copied(["one", "two"], 4), "no id of --input")],
+    [(UNREPLICATED, "--real-brokers 2"), (build_copied(["one", "two"], 4), "no id of --input")],
 )
 def test_report_says_why_leader_churn_was_not_tried(usual, reason):
     names, text = select(usual)

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.faults.mock_actions import BrokerErrors
 from everyfault.application.faults.situations.backlog import Backlog
+from everyfault.application.faults.situations.copies import Copies
 from everyfault.application.faults.table import FAULTS, find_class
 from everyfault.application.model.omissions import Omission
 from everyfault.cases.fault_specs import BROKER_FAULTS
@@ -26,11 +27,15 @@ _OPTION = "--faults "
 def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[Omission]:
     """Yield the entries of ``not_tried`` for the known causes of losses that no case has provoked.
 
-    Causes that the same option would provoke share one entry.
+    Causes that the same option would provoke share one entry. The entry on invented records is the last one, since
+    those cases reveal defects that no other case does.
     """
+    withheld = [each for each in FAULTS if issubclass(each, Copies) and each.is_withheld(baseline)]
     triggers_by_fault = {}
     triggers_by_remedy = defaultdict(list)
     for trigger, remedy, is_shown in _list_table_triggers(results, baseline):
+        if any(trigger == fault_class.trigger for fault_class in withheld):
+            continue
         if remedy.startswith(_OPTION):
             triggers_by_fault[remedy.removeprefix(_OPTION)] = trigger
         else:
@@ -44,6 +49,17 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
         text = f"{', '.join(triggers)} ({remedy})"
         yield Omission.build_shown(text) if is_shown and has_defaults else Omission(text)
     yield from (Omission(f"{trigger} ({remedy})") for trigger, remedy in _list_other_triggers(results, baseline))
+    if withheld:
+        yield Omission.build_shown(_describe_withheld_cases(withheld, baseline))
+
+
+def _describe_withheld_cases(fault_classes: Sequence[type[Copies]], baseline: Baseline) -> str:
+    condition = "" if baseline.settings.instances == 2 else " (with --instances 2)"
+    names = [each.name + (condition if each.needs_second_instance else "") for each in fault_classes]
+    return (
+        f"the cases with invented records: {', '.join(names)}; add --invent-records if each database "
+        "and API of the service may get such records"
+    )
 
 
 def _list_table_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[tuple[str, str, bool]]:

@@ -87,6 +87,8 @@ class DeliverySettings(NamedTuple):
     """The most processes of a service that run at the same time."""
     accept_risk: Sequence[str] | None = None
     """The codes of the risks that do not fail the trial, neither by default nor by ``fail_on``."""
+    invent_records: bool = False
+    """Whether the default cases of a service include those that give it copies of its input with new ids."""
 
     @property
     def named_faults(self) -> str | None:
@@ -203,6 +205,8 @@ class DeliverySettings(NamedTuple):
     def _check_service(self) -> None:
         if self.service and sys.platform == "win32":
             raise OptionError("--service: needs SIGTERM, which Windows lacks")
+        if self.invent_records and not self.service:
+            raise OptionError("--invent-records requires --service")
         if self.input_command is not None and not self.service:
             raise OptionError("--input-command requires --service")
         if self.input_command is not None and self.compares_last:

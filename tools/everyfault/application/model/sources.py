@@ -25,8 +25,6 @@ class Outputs(NamedTuple):
     is_undecided: bool = False
     """Whether the output topics are still to be chosen, from the topics that the application writes in the baseline."""
     has_http: bool = False
-    is_in_work_dir: bool = False
-    """Whether the application and ``--output-command`` both use the directory that the runner removes after a run."""
 
     @property
     def is_external(self) -> bool:

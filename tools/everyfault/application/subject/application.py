@@ -48,15 +48,11 @@ class Application:
         }
         output_topics = list(settings.output_topic or command.run_placeholders & {OUTPUT_TOPIC})
         is_undecided = self.is_unadapted and not output_topics
-        is_in_work_dir = all(
-            each is not None and WORK_DIR in each.run_placeholders for each in (command, self.output_command)
-        )
         self.outputs = Outputs(
             output_topics,
             has_command=self.output_command is not None,
             is_undecided=is_undecided,
             has_http=settings.output_http is not None,
-            is_in_work_dir=is_in_work_dir,
         )
         self._check_input()
         self._check_output()

@@ -19,7 +19,6 @@ from everyfault.application.run.staging import Progress
 from everyfault.application.subject.backlog_layout import BacklogLayout
 from everyfault.application.subject.input_copies import CopyError, check_inputs
 from everyfault.cases.points import INPUT_API, BaselineRequest, Point
-from everyfault.process.placeholders import WORK_DIR
 
 if TYPE_CHECKING:
     from everyfault.application.faults.delivery_fault import FaultCoverage
@@ -42,6 +41,9 @@ class Copies(Situation):
     """A situation in which the service processes its whole input, and then gets copies of that input with new ids.
 
     ``words["records"]`` is the greatest number of copies. A subclass must define `_choose` and `_deliver`.
+
+    A service may pass the copies on to systems that the runner cannot see. So the user must allow such a case, with
+    ``--invent-records`` or by its name.
     """
 
     plan = Arrival(has_copies=True, must_catch_up=True)
@@ -113,27 +115,25 @@ class Copies(Situation):
 
     @classmethod
     def list_required_cases(cls, baseline: Baseline) -> Sequence[str]:
-        return [] if cls._find_objection(baseline) else super().list_required_cases(baseline)
+        is_default = baseline.settings.invent_records and not cls._describe_long_time(baseline)
+        return super().list_required_cases(baseline) if is_default else []
+
+    @classmethod
+    def is_withheld(cls, baseline: Baseline) -> bool:
+        """Return whether the case suits the service, and the default cases lack it without ``--invent-records``."""
+        settings = baseline.settings
+        has_defaults = settings.service and settings.named_faults is None
+        return has_defaults and not settings.invent_records and cls.find_obstacle(baseline) is None
 
     @classmethod
     def describe_untried(cls, baseline: Baseline) -> str | None:
         remedy = super().describe_untried(baseline)
-        objection = cls._find_objection(baseline)
-        return f"{objection}; {remedy} tries it" if objection and remedy == f"--faults {cls.name}" else remedy
+        long_time = cls._describe_long_time(baseline)
+        return f"{long_time}; {remedy} tries it" if long_time and remedy == f"--faults {cls.name}" else remedy
 
     @classmethod
-    def _find_objection(cls, baseline: Baseline) -> str | None:
-        """Return a clause on why this is not a default case for the service, or ``None`` if nothing objects.
-
-        The user can still request the case with ``--faults``.
-        """
-        if baseline.judges_any_line:
-            return "only its printed lines are judged, so it may store invented records anywhere"
-        if baseline.outputs.has_command and not (baseline.settings.dependency or baseline.outputs.is_in_work_dir):
-            return (
-                f"it stores invented records, and without --dependency or {WORK_DIR} in both commands nothing shows "
-                "that the store is a throwaway one"
-            )
+    def _describe_long_time(cls, baseline: Baseline) -> str | None:
+        """Return a clause on the time of the case if it is too slow for a default case, or else ``None``."""
         seconds = estimate_seconds(baseline, cls.usual_count)
         return f"it would take about {math.ceil(seconds / 60)} minutes" if seconds > _MAX_DEFAULT_S else None
 
