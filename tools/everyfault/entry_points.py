@@ -175,7 +175,7 @@ async def _run_with_keywords(function: Callable[[Any], object] | Sequence[str], 
     commands = list_commands(client, setup_client, settings)
     cluster_options = mock_options(add_broker_listener(remaining_options, commands))
     check(cluster_options)
-    redactor = build_redactor(cluster_options, commands, settings)
+    redactor = build_redactor(cluster_options, commands)
     try:
         with redactor.output_secrets.activate():
             report = await run_trial(client, cluster_options, settings, Monitor(), setup_client)

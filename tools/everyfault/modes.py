@@ -91,10 +91,9 @@ def list_commands(client: ClientUnderTest, setup: ClientUnderTest | None, settin
     return [command for command in (client, setup, *others) if isinstance(command, Command)]
 
 
-def build_redactor(options: Mapping[str, Any], commands: Sequence[Command], settings: AnySettings) -> Redactor:
+def build_redactor(options: Mapping[str, Any], commands: Sequence[Command]) -> Redactor:
     """Return the redactor for the reports of a trial."""
-    has_requests = isinstance(settings, DeliverySettings) and settings.output_http is not None
-    return Redactor(options, [word for command in commands for word in command.words], has_requests=has_requests)
+    return Redactor(options, [word for command in commands for word in command.words])
 
 
 async def run_trial(

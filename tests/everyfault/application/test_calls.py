@@ -196,7 +196,7 @@ def test_empty_list_that_may_replace_a_value_is_a_record(key):
     ["secret_key=123", "access_key=123", "user[password]=123", '"secretKey": 123', "<password>123", r"\"token\":\"123"],
 )
 def test_secret_is_hidden_in_any_usual_form(text):
-    assert Redactor({}, has_requests=True).text(text) == text.replace("123", HIDDEN)
+    assert Redactor({}).text(text) == text.replace("123", HIDDEN)
 
 
 def test_blocked_lookup_does_not_clear_the_risk_for_the_rows():
@@ -227,7 +227,7 @@ def test_each_route_gets_a_rejected_request():
 def test_secrets_of_a_request_are_hidden():
     text = """key='POST /x?token=xyz&id=7' value='{"api_key": "xyz", "id": 7, "password": "xyz"""
 
-    assert Redactor({}, has_requests=True).text(text) == text.replace("xyz", HIDDEN)
+    assert Redactor({}).text(text) == text.replace("xyz", HIDDEN)
 
 
 def test_last_call_without_a_response_gets_no_case():

@@ -4,6 +4,7 @@ import json
 import os
 import shlex
 import sys
+from itertools import count
 
 import pytest
 
@@ -200,7 +201,71 @@ def test_long_password_is_hidden_inside_a_word(monkeypatch):
 def test_authorization_field_of_a_request_is_hidden_but_not_an_id():
     body = {"authorization": "Bearer abc", "authorization_id": "A7"}
 
-    assert Redactor({}, has_requests=True).text(json.dumps(body)) == json.dumps({**body, "authorization": "[hidden]"})
+    assert Redactor({}).text(json.dumps(body)) == json.dumps({**body, "authorization": "[hidden]"})
+
+
+@pytest.mark.parametrize(
+    "form",
+    [
+        'connecting with password="{} and more" to db',
+        "Settings(user='app', password='{} and more')",
+        "{{'sasl.password': '{}', 'id': 7}}",
+        '{{"clientSecret" : "{}", "id": 7}}',
+        '{{"token":{},"id":7}}',
+        "host=db password={} dbname=app",
+        "Config(password={}, user=app)",
+        "\tssl.key.password = {}",
+        "DB_PASSWORD_PROD={}",
+        "  api_key: {}",
+        "{{User:app SecretKey:{}}}",
+        "{{ password: '{}' }}",
+        '{{:password=>"{}"}}',
+        "Authorization: {}",
+        "<password>{}</password>",
+        "GET /x?access_token={}&id=7",
+        "running tool --db-password {} --verbose",
+        "Command '['tool', '--token', '{}']' failed",
+    ],
+    # The name of the test is in an environment variable, which must not have a secret.
+    ids=count(),
+)
+@pytest.mark.parametrize("value", ["changeme", "p&s$;w0,rd!"])
+def test_unknown_value_is_hidden_after_the_name_of_a_secret(form, value):
+    hidden = hide(form.format(value))
+
+    assert hidden == form.replace(" and more", "").format("[hidden]")
+    assert hide(hidden) == hidden
+
+
+def test_credentials_of_a_header_are_hidden_with_their_scheme():
+    assert hide("Authorization: Bearer abc.def sent") == "Authorization: [hidden] sent"
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        'FATAL: password authentication failed for user "app"',
+        "SyntaxError: Unexpected token < in JSON at position 0",
+        "KafkaError{code=TOPIC_AUTHORIZATION_FAILED,val=29}",
+        "NoCredentialsError: Unable to locate credentials",
+        "at auth::token::refresh (token.rs:7)",
+        "password-resets: key='1' value='A7001'",
+        "tool --no-password --verbose",
+    ],
+)
+def test_message_that_only_mentions_a_secret_stays(text):
+    assert hide(text) == text
+
+
+def test_requests_of_a_report_lack_the_bytes_of_their_records():
+    body = {"topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": "WngtOXE3"}]}]}
+    result = build_loss()._replace(requests=[{"api": "Produce", "body": body}])
+
+    ((request,),) = (each.requests for each in Redactor({}).report(build_report(result)).results)
+
+    assert request["body"] == {
+        "topicData": [{"name": "orders", "partitionData": [{"index": 0, "records": "[left out]"}]}]
+    }
 
 
 def test_topic_stays_after_an_authorization_error():

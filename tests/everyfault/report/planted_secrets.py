@@ -25,6 +25,7 @@ PRINT_SETTINGS = f"""
 import os, re, sys
 given = [*sys.argv[2:], *(os.environ.get(name.split("=")[0], "") for name in {[*ASSIGNMENTS, *INHERITED]})]
 settings = " ".join([repr(given), *re.findall(r"Mk7\\w+(?:@Mk7\\w+)?", " ".join(given))])
+settings += " password='Mk7fromFileQz9'"
 print("settings:", settings, file=sys.stderr, flush=True)
 """
 HOME = str(Path.home())
@@ -83,6 +84,7 @@ def check_all_forms(script, address, options, pytester, monkeypatch, capsys):
 
     for form, text in forms.items():
         assert MARKER.findall(text) == [], form
+        assert not re.search(r"records&quot;: &quot;\w", text), form
         assert "--faults" in text, form
         assert "setup.py" not in text, form
         assert form == "json" or "[hidden]" in text, form

@@ -110,7 +110,7 @@ def _build_invocation(option_values: dict[str, Any], command: Sequence[str]) -> 
     commands = list_commands(client, setup, settings)
     options = mock_options(add_broker_listener(option_values, commands))
     check(options)
-    redactor = build_redactor(options, commands, settings)
+    redactor = build_redactor(options, commands)
     return _Invocation(client, setup, options, settings, reports, redactor)
 
 

@@ -26,14 +26,28 @@ USER_AND_PASSWORD = r"""[^\s/:@="']*:(?!//|\d+[/,;?])((?:(?!://)[^\s"']){1,1000}
 """The pattern of ``user:password@``, whose group is the password. A password may itself contain ``@``."""
 
 _URL_PASSWORD = re.compile(rf"://{USER_AND_PASSWORD}")
-# The value of a parameter of a query or a form, or of a field of JSON or XML
-_REQUEST_FIELD = re.compile(
+# The next parameter of a query, a closing tag or quote, or the punctuation after a value
+_END_OF_BARE_VALUE = r"""&[\w%\[\].-]+= | </ | \\*+["'](?!\w) | ,\\*+["'] | [,;)}]++(?![^\s"'])"""
+_NAMED_VALUE = re.compile(
     rf"""
-    {SECRET_WORD} [\w%\]-]{{0,20}} (?: = | > | \\*+":\ ? ) (?: \\*+" )?
-    ( (?<=") (?: \\++. | [^"\\\n] )* | [^\s&'"<]+ )
+    (?:
+        # A property, a parameter of a query, a field of JSON or a dictionary, or an element of XML
+        {SECRET_WORD} [\w%\]-]{{0,20}} (?: \ *+ =>? | > | \\*+ ["'] \ ? : )
+        # YAML, a header or a log message
+        | {SECRET_WORD} (?: [.-]? key | _\w{{1,20}} )? : (?! : )
+        # An option of a command, also in a list of arguments
+        | (?<! [\w-] ) -- [\w.-]{{0,40}} {SECRET_WORD} (?: \\*+ ["'] , | (?= \ [^-] ) )
+    )
+    \ *+ (?: \\*+ ["'] )?+
+    (
+        (?<= " ) (?: \\++ . | [^"\\\n] )*
+        | (?<= ' ) (?: \\++ . | [^'\\\n] )*
+        | (?: (?: Bearer | Basic ) \ )? (?: (?! {_END_OF_BARE_VALUE} ) \S )+
+    )
     """,
     re.IGNORECASE | re.VERBOSE,
 )
+"""Finds the value after the name of a secret."""
 # What precedes the value in `password=x`, `"password": "x"`, `--signing-key x`, `['--token', 'x']` or a JAAS config
 _NAME_BEFORE_VALUE = re.compile(
     rf"""
@@ -63,17 +77,12 @@ class Secret(NamedTuple):
 
 
 class Secrets:
-    """Hides these secrets and the password of any URL.
+    """Hides these secrets, the password of any URL, and any value that follows a name such as ``token``."""
 
-    ``has_requests`` means that a text may quote HTTP requests. The secrets in these requests are not known in advance,
-    so the value of each field with a name such as ``token`` is hidden.
-    """
-
-    def __init__(self, secrets: Iterable[Secret] = (), *, has_requests: bool = False) -> None:
+    def __init__(self, secrets: Iterable[Secret] = ()) -> None:
         self._values: dict[Scope, set[str]] = {scope: set() for scope in Scope}
         for value, scope in set(secrets):
             self._values[scope].update(_list_spellings(value) - {""})
-        self._patterns = [_URL_PASSWORD, _REQUEST_FIELD] if has_requests else [_URL_PASSWORD]
 
     def hide(self, text: str, start: int = 0) -> str:
         """Return the text from the index ``start`` on without secrets, including a secret that begins earlier."""
@@ -88,7 +97,7 @@ class Secrets:
         return "".join([*pieces, text[start:]])
 
     def _find(self, text: str) -> Iterator[_Span]:
-        for pattern in self._patterns:
+        for pattern in (_URL_PASSWORD, _NAMED_VALUE):
             yield from (match.span(1) for match in pattern.finditer(text) if match[1])
         for value in self._values[Scope.ANYWHERE]:
             yield from _find_all(text, value)
@@ -112,7 +121,7 @@ _active_secrets: ContextVar[Secrets] = ContextVar("secrets", default=Secrets()) 
 def hide_secrets(text: str, start: int = 0) -> str:
     """Return a client's output or a record's text without the secrets of the current trial, as `Secrets.hide` does.
 
-    Outside a trial, only the passwords of URLs are hidden.
+    Outside a trial, only the passwords of URLs and the values after the name of a secret are hidden.
     """
     return _active_secrets.get().hide(text, start)
 

@@ -25,21 +25,24 @@ if TYPE_CHECKING:
     from everyfault.cases.risks import NamedInput, Risk
     from everyfault.report.results import Report, Result
 
+_RECORDS_FIELD = "records"
+_OMITTED = "[left out]"
+
 
 class Redactor:
     """Hides the secrets of the mock's ``options``, of the arguments in ``command``, and of the environment.
 
     Both the named and the possible secrets are hidden in quoted output. In the report's own sentences only the named
     secrets are hidden, since those sentences must still name a topic such as ``orders2024``. The names of cases stay as
-    they are, so that a case can be repeated. ``has_requests`` is as in `Secrets`.
+    they are, so that a case can be repeated.
     """
 
-    def __init__(self, options: Mapping[str, Any], command: Sequence[str] = (), *, has_requests: bool = False) -> None:
+    def __init__(self, options: Mapping[str, Any], command: Sequence[str] = ()) -> None:
         words = expand_scripts(command)
         variables = [f"{name}={value}" for name, value in os.environ.items()]
         named = [*_find_secrets_in_options(options), *find_named_secrets(words), *find_named_secrets(variables)]
-        self._named = Secrets(named, has_requests=has_requests)
-        self.output_secrets = Secrets([*named, *find_possible_secrets(words, os.environ)], has_requests=has_requests)
+        self._named = Secrets(named)
+        self.output_secrets = Secrets([*named, *find_possible_secrets(words, os.environ)])
         """The secrets of quoted output. They must be active during the trial, which is when output is shortened."""
 
     def text(self, text: str) -> str:
@@ -47,7 +50,10 @@ class Redactor:
         return self._named.hide(text)
 
     def report(self, report: Report) -> Report:
-        """Return the report without named secrets in its findings, its requests, its warnings and its error."""
+        """Return the report without named secrets in its findings, its requests, its warnings and its error.
+
+        The requests also lose the bytes of their records.
+        """
         return report._replace(
             results=[*map(self._redact_result, report.results)],
             advisories=[*map(self._redact_result, report.advisories)],
@@ -75,7 +81,11 @@ class Redactor:
 
     def _redact_json(self, value: Any) -> Any:
         if isinstance(value, dict):
-            return {key: self._redact_json(element) for key, element in value.items()}
+            # A secret in a record could not be found in base64, let alone in a compressed batch.
+            return {
+                key: _OMITTED if key == _RECORDS_FIELD and element else self._redact_json(element)
+                for key, element in value.items()
+            }
         if isinstance(value, list):
             return [*map(self._redact_json, value)]
         return self.text(value) if isinstance(value, str) else value

@@ -173,7 +173,7 @@ def test_report_shows_a_change_at_the_end_of_a_long_record_and_no_password():
 
     result = judge([build_record(IDS[0], "void"), *usual[1:]], usual)
 
-    text = "\n".join(map(Redactor({}, has_requests=True).text, result.difference))
+    text = "\n".join(map(Redactor({}).text, result.difference))
     assert ('"state": "void"' in text, '"state": "paid"' in text, "s3cret" in text) == (True, True, False)
 
 
