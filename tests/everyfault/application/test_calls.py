@@ -138,7 +138,8 @@ def test_risk_remains_until_a_fault_has_affected_the_rows(faults, places):
 
     risks.add_run(case, judge_run(case, build_sink_run(faults=faults), baseline))
 
-    assert [risk.message.split(";")[0].removeprefix("no fault reached ") for risk in risks.list_risks()] == places
+    facts = [(risk.message.partition(" were not tested")[0], risk.fails) for risk in risks.list_risks()]
+    assert facts == [(f"writes to {place}", True) for place in places]
 
 
 @pytest.mark.parametrize(

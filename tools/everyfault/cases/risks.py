@@ -32,6 +32,16 @@ FAILING_BY_DEFAULT = (
 )
 """The risks that may hide a loss. A trial with one of them has no evidence for a pass."""
 
+FAILING_CONDITIONS = {
+    RiskCode.FAILED_WRITE: "if a command without input drops a record and exits with 0",
+    RiskCode.LATEST: "if a case has skipped inputs",
+    RiskCode.UNREACHED_OUTPUT: "unless the output is printed lines",
+}
+"""The risks that fail by default only if they stand for a loss that was seen, or for a store that was not tested."""
+
+UNTESTED_RISKS = (RiskCode.UNREACHED_OUTPUT, RiskCode.DEFAULT_INPUT, RiskCode.PRINTED_LINES)
+"""The risks that say what the trial has not tested, and that show nothing wrong with the application."""
+
 
 class NamedInput(NamedTuple):
     """An input record that is lost, or may be."""

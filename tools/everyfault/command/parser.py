@@ -9,7 +9,7 @@ from everyfault.application.faults.situations.copies import DEFAULT_RECORDS
 from everyfault.application.faults.syntax import format_defaults, format_names_for_help
 from everyfault.application.model.settings import INPUT_FORMATS, RECORD_PARTS, SERVICE_BROKER_COUNT
 from everyfault.cases.fault_specs import DEFAULT_FAULTS
-from everyfault.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, RiskCode
+from everyfault.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, FAILING_CONDITIONS, RiskCode
 from everyfault.entry_points import USABLE
 from everyfault.modes import SETTING_DEFAULTS
 from kafkaproto.common.text_files import MAX_FILE_BYTES
@@ -263,7 +263,8 @@ def _add_output_options(parser: argparse.ArgumentParser) -> None:
         metavar="CODE",
         action="append",
         help=f"exit with 1 if the report has this risk; one of {', '.join(RiskCode)}, or {ALL_RISKS}; repeatable, or "
-        f"a list with commas; the risks {', '.join(FAILING_BY_DEFAULT)} fail without this option",
+        f"a list with commas; the risks {', '.join(FAILING_BY_DEFAULT)} fail without this option, and so do "
+        + ", ".join(f"{code} ({condition})" for code, condition in FAILING_CONDITIONS.items()),
     )
     group.add_argument(
         "--accept-risk",

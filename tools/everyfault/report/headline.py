@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.cases.outcomes import WORST_FIRST, Outcome
 from everyfault.cases.points import NO_FAULT
+from everyfault.cases.risks import UNTESTED_RISKS
 from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:
@@ -49,8 +50,11 @@ def state_verdict(report: Report) -> Label:
     subject = "The client" if report.record_count is None else "The application"
     if report.wrong:
         return Label(f"{subject} {_describe_wrong_cases(report)}.", Tone.BAD)
-    if report.failing_risks:
+    if any(risk.code not in UNTESTED_RISKS for risk in report.failing_risks):
         return Label(f"{subject} does not pass, since it has {_name_risks(report.failing_risks)}.", Tone.BAD)
+    if report.failing_risks:
+        risks = _name_risks(report.failing_risks)
+        return Label(f"{subject} was not tested in full, so the trial fails with {risks}.", Tone.BAD)
     if report.error is not None:
         return Label("There is no verdict.", Tone.BAD)
     if report.risks:

@@ -9,14 +9,31 @@ import pytest
 from everyfault.application.explain.summary import Summary
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.model.sources import Outputs
+from everyfault.application.model.transfers import WriteState
 from everyfault.application.selection.case_selection import CaseSelection
+from everyfault.application.verdict.outcome.judge import judge_run
 from everyfault.cases.risks import RiskCode
 from everyfault.modes import build_settings
 from everyfault.report.junit import write_junit
 from everyfault.report.page import write_page
 from everyfault.report.redaction import Redactor
 from kafkaproto.common.command_options import OptionError
-from tests.everyfault.application.runs import build_baseline, build_entries, build_run
+from tests.everyfault.application.runs import (
+    PRODUCER,
+    build_attempt,
+    build_baseline,
+    build_case,
+    build_entries,
+    build_run,
+    build_write,
+)
+from tests.everyfault.application.verdict.situation_runs import (
+    FIRST_HALF,
+    INPUTS,
+    build_situation,
+    build_usual,
+    run_situation,
+)
 from tests.support.paths import ROOT
 
 pytest_plugins = ["pytester"]
@@ -93,6 +110,72 @@ def test_printed_lines_are_no_evidence_unless_a_pattern_selects_them(settings, c
 
     assert [risk.code for risk in risks] == codes
     assert all("--output-command" in risk.message and "--compare-pattern" in risk.message for risk in risks)
+
+
+def list_verdicts(report):
+    return [(risk.code, risk.fails) for risk in report.risks]
+
+
+@pytest.mark.parametrize(
+    ("fields", "accept_risk", "fails"),
+    [
+        pytest.param({"records": "abc", "fetched": FIRST_HALF}, None, True, id="skipped"),
+        pytest.param({"records": "abc", "fetched": FIRST_HALF}, ["latest"], False, id="accepted"),
+        pytest.param({"records": INPUTS}, None, False, id="it commits its start position"),
+    ],
+)
+def test_latest_fails_the_trial_if_a_case_has_skipped_inputs(fields, accept_risk, fails):
+    usual = build_usual(latest_remedy="it waited")
+
+    report = run_situation("no-offset", build_situation("no-offset", **fields), usual=usual, accept_risk=accept_risk)
+
+    assert (report.wrong, list_verdicts(report)) == ([], [("latest", fails)])
+
+
+LOGGED = build_attempt("Produce", output="cannot send c")
+
+
+@pytest.mark.parametrize(
+    ("attempts", "settings", "fails"),
+    [
+        pytest.param([LOGGED], {}, True, id="it only logs"),
+        pytest.param([LOGGED], {"accept_risk": ["failed-write"]}, False, id="accepted"),
+        pytest.param([build_attempt("Produce", exit_code=1), PRODUCER], {}, False, id="it exits with an error"),
+        pytest.param([LOGGED], {"service": True}, False, id="a service responds to its caller"),
+    ],
+)
+def test_failed_write_fails_the_trial_if_a_command_exits_with_0(attempts, settings, fails):
+    baseline = build_baseline(build_run("abc", PRODUCER), **settings)
+    run = build_run("ab", *attempts, writes=[build_write("c", WriteState.UNACKNOWLEDGED)])
+    case = build_case("rejected-write@Produce#1")
+    risks = Summary(baseline).risks
+
+    risks.add_run(case, judge_run(case, run, baseline))
+
+    assert [(risk.code, risk.fails) for risk in risks.list_risks()] == [("failed-write", fails)]
+
+
+SINK = build_run("abc", inputs="abc", prints=True, outputs=Outputs(has_command=True))
+
+
+@pytest.mark.parametrize(
+    ("run", "settings", "fails"),
+    [
+        pytest.param(SINK, {}, True, id="store"),
+        pytest.param(SINK, {"accept_risk": ["unreached-output"]}, False, id="accepted"),
+        pytest.param(build_run("abc", inputs="abc", prints=True), {"compare_pattern": "."}, False, id="printed lines"),
+    ],
+)
+def test_store_that_no_fault_has_reached_fails_the_trial(run, settings, fails):
+    assert list_verdicts(build_report(run, **settings)) == [("unreached-output", fails)]
+
+
+def test_report_on_an_untested_store_does_not_accuse_the_application():
+    text = str(build_report(SINK))
+
+    assert text.startswith("The application was not tested in full, so the trial fails with 1 risk: unreached-output.")
+    assert "--output-command were not tested" in text
+    assert "--accept-risk unreached-output" in text
 
 
 @pytest.mark.parametrize("value", [["lost"], [""], [1], True])

@@ -17,11 +17,13 @@ from everyfault.application.explain.inputs import (
 )
 from everyfault.application.explain.situation_risks import describe_skips, describe_stop, list_undelivered_inputs
 from everyfault.application.explain.unconfirmed_losses import describe_unconfirmed_losses
+from everyfault.application.explain.unreached_outputs import UnreachedOutputs
 from everyfault.application.faults.calls.responses import LostCallResponse
 from everyfault.application.model.entries import Input
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict.accounting.missing_records import Fate, Fates
 from everyfault.application.verdict.rulebook import rules
+from everyfault.application.verdict.rulebook.callers import has_exited_with_error
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import DEPENDENCY_APIS, Case, format_case
 from everyfault.cases.risks import NamedInput, Risk, RiskCode
@@ -125,10 +127,27 @@ class RiskLog:
                 message + cite_rules(self._list_rules(code)),
                 cases=list(self._case_names[code]),
                 inputs=self._name_inputs(code),
-                fails=self._baseline.settings.fails_on(code),
+                fails=self._baseline.settings.fails_on(code, meets_condition=self._meets_failing_condition(code)),
             )
             for code, message in self._iter_messages()
         ]
+
+    def _meets_failing_condition(self, code: RiskCode) -> bool:
+        if code is RiskCode.FAILED_WRITE:
+            return bool(self._list_silent_drops())
+        if code is RiskCode.UNREACHED_OUTPUT:
+            return self._find_unreached_outputs().has_store
+        return code is RiskCode.LATEST and bool(self._situations[code])
+
+    def _list_silent_drops(self) -> list[str]:
+        """Return the names of the cases in which a command without input has dropped a record, and exited with 0."""
+        if self._baseline.settings.service:
+            return []
+        sightings = [each for each in self._sightings if each.rule is rules.TOLD_CALLER]
+        return list(dict.fromkeys(each.case_name for each in sightings if not has_exited_with_error(each.ledger)))
+
+    def _find_unreached_outputs(self) -> UnreachedOutputs:
+        return UnreachedOutputs(self._baseline, self._reached_apis, has_reached_lines=self.has_reached_lines)
 
     def _select_sightings(self, code: RiskCode) -> list[Sighting]:
         sightings = [sighting for sighting in self._sightings if sighting.rule.risk is code]
@@ -179,7 +198,7 @@ class RiskLog:
             RiskCode.LATEST: _describe_latest(self._baseline, self._situations[RiskCode.LATEST]),
             RiskCode.EXPIRED_OFFSET: self._describe_stop(RiskCode.EXPIRED_OFFSET),
             RiskCode.BAD_RECORD: self._describe_stop(RiskCode.BAD_RECORD),
-            RiskCode.UNREACHED_OUTPUT: self._describe_unreached_output(),
+            RiskCode.UNREACHED_OUTPUT: self._find_unreached_outputs().describe(),
             RiskCode.DEFAULT_INPUT: _describe_default_input(self._baseline),
             RiskCode.PRINTED_LINES: _describe_printed_lines(self._baseline),
         }
@@ -260,30 +279,17 @@ class RiskLog:
                 f"{self._format_cases(RiskCode.FAILED_WRITE)}: the application gives up a failed write to a topic that "
                 "cannot be linked to its input; if those records matter, name it with --output-topic"
             )
+        if names := self._list_silent_drops():
+            return (
+                f"{format_list(names, MAX_NAMED_CASES)}: after a write that failed for good, the command exits with 0, "
+                "although its output lacks records; exit with an error, unless its caller reads what it prints, and "
+                "sends the record again"
+            )
         effects = ", or ".join(sorted(MEANINGS[outcome] for outcome in self._excused_outcomes))
         return (
             f"{self._format_cases(RiskCode.FAILED_WRITE)}: after a write that failed for good, {effects}; the "
             "application has no input and may have told its caller, so check that the caller sends the record again"
         )
-
-    def _describe_unreached_output(self) -> str | None:
-        baseline = self._baseline
-        dependencies = baseline.settings.list_dependencies()
-        unreached = [dependency for dependency in dependencies if dependency.api not in self._reached_apis]
-        places = list(map(str, unreached))
-        clauses = ["check that a slow or failed write there prevents the commit"]
-        has_lines = baseline.outputs.has_command or (baseline.outputs.is_printed and baseline.has_input)
-        if has_lines and not self.has_reached_lines and all(dependency.is_http for dependency in unreached):
-            is_printed = baseline.outputs.is_printed
-            places.append("the printed lines" if is_printed else "the file or database of --output-command")
-            if baseline.settings.dependency:
-                clauses.append("no call through --dependency was seen to store a line")
-            else:
-                clauses.append("--dependency injects faults in front of a database")
-        for dependency in unreached:
-            if not baseline.call_profiles[dependency.api].work_count:
-                clauses.append(f"each call to {dependency.listen} looks like those that it makes without input")
-        return "; ".join([f"no fault reached {' or '.join(places)}", *clauses]) if places else None
 
 
 def _list_inputs(records: dict[object, Input]) -> str:

@@ -132,10 +132,11 @@ class DeliverySettings(NamedTuple):
         """Return the servers of ``dependency`` and ``output_http``. Raises `OptionError`."""
         return parse_dependencies(self._read_names("dependency"), self.output_http)
 
-    def fails_on(self, code: RiskCode) -> bool:
-        """Whether a risk fails the trial."""
+    def fails_on(self, code: RiskCode, *, meets_condition: bool = False) -> bool:
+        """Whether a risk fails the trial. ``meets_condition`` refers to the risk's entry in ``FAILING_CONDITIONS``."""
         is_named = not {code, ALL_RISKS}.isdisjoint(self._read_codes("fail_on"))
-        return (is_named or code in FAILING_BY_DEFAULT) and code not in self._read_codes("accept_risk")
+        fails_by_default = code in FAILING_BY_DEFAULT or meets_condition
+        return (is_named or fails_by_default) and code not in self._read_codes("accept_risk")
 
     def check(self) -> None:
         """Raise `OptionError` if a setting is invalid or would have no effect.

@@ -44,7 +44,12 @@ def may_have_told_caller(ledger: Ledger, baseline: Baseline) -> bool:
         return not ledger.has_setup
     # Ignore the rerun. What the application prints then, such as that nothing is left, is no response to the caller.
     ledger = ledger.before_rerun or ledger
-    return any(attempt.result.exit for attempt in ledger.attempts) or _has_new_line(ledger, baseline)
+    return has_exited_with_error(ledger) or _has_new_line(ledger, baseline)
+
+
+def has_exited_with_error(ledger: Ledger) -> bool:
+    """Return whether any process before the rerun has exited with an error."""
+    return any(attempt.result.exit for attempt in (ledger.before_rerun or ledger).attempts)
 
 
 def list_new_lines(output: str, baseline: Baseline) -> list[str]:
