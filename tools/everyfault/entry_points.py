@@ -121,8 +121,8 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     ``function`` and ``setup`` may also be a command, given as a list of arguments with the same placeholders as on the
     command line. ``real_brokers`` needs a command, and checks whether that command loses or duplicates records. The
     command line's options for applications then apply, such as ``service``, ``input_topic``, ``output_command`` and
-    ``exactly_once``. ``service`` implies ``real_brokers=2``. The report's ``failing_risks`` are the risks that may hide
-    a loss or that ``fail_on`` names, except for those of ``accept_risk``.
+    ``exactly_once``. ``service`` implies ``real_brokers=2``. The report's ``failing_risks`` are the risks that fail by
+    default or that ``fail_on`` names, except for those of ``accept_risk``.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
     fault. With real brokers, `BaselineFailedError` is also raised if no case is wrong, but no fault triggered or the

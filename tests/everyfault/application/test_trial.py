@@ -1,5 +1,8 @@
 """Each run of a trial counts. The runner is replaced by a list of ledgers."""
 
+import os
+import re
+from contextlib import redirect_stderr
 from dataclasses import replace
 
 import pytest
@@ -63,6 +66,22 @@ def test_log_gets_a_line_for_each_case_and_for_its_first_wrong_run(capsys):
         f"wrong run of {CRASH}: its output lacks records; 1 lost: c",
         f"[2/2] {CRASH}: lost 2/3",
     ]
+
+
+def test_log_gets_a_line_after_a_long_silence(monkeypatch):
+    reader, writer = os.pipe()
+    monkeypatch.setattr("everyfault.command.progress._MAX_SILENCE_S", 0.01)
+
+    with (
+        os.fdopen(reader) as log,
+        os.fdopen(writer, "w") as stderr,
+        redirect_stderr(stderr),
+        show_progress(DeliverySettings(), Redactor({})) as monitor,
+    ):
+        monitor.show_stage("without faults")
+        line = next(line for line in log if "starting" not in line)
+
+    assert re.fullmatch(r"still running after \d+ s: without faults\n", line)
 
 
 def test_wrong_run_is_named_before_its_repetition_as_text_and_without_passwords(capsys):

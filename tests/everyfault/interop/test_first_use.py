@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 from contextlib import suppress
+from itertools import islice
 from pathlib import Path
 
 import pytest
@@ -69,6 +70,10 @@ def prepare(tmp_path, monkeypatch):
     assert list(list_processes(f"FIRST_USE={tmp_path}")) == []
 
 
+def drop_signs_of_life(lines):
+    return (line for line in lines if not line.startswith("still running after "))
+
+
 def list_processes(variable):
     for process in Path("/proc").glob("[0-9]*"):
         with suppress(OSError):
@@ -80,7 +85,7 @@ def list_processes(variable):
 def test_first_line_names_the_mistake(prepare, old, new, cause):
     process = run_every_fault("--timeout", "20", *prepare(old, new))
 
-    assert cause in process.stderr.splitlines()[0], process.stderr
+    assert cause in next(drop_signs_of_life(process.stderr.splitlines())), process.stderr
     assert (process.returncode, process.stdout) == (2, "")
 
 
@@ -91,7 +96,7 @@ def test_ctrl_c_keeps_the_loss_that_the_short_command_has_named(prepare):
     with subprocess.Popen(
         command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, process_group=0
     ) as process:
-        _, first_case, wrong_run = (process.stderr.readline() for _ in range(3))
+        _, first_case, wrong_run = islice(drop_signs_of_life(process.stderr), 3)
         os.killpg(process.pid, signal.SIGINT)
         stdout, stderr = process.communicate(timeout=60)
 

@@ -35,6 +35,17 @@ def test_correct_relay_delivers_each_copy_once(tmp_path):
     assert report.results[0].delivery.fates == {"delivered": 1520}
 
 
+@pytest.mark.timeout(1200)
+def test_default_trial_sends_no_invented_order_to_a_mail_api(tmp_path):
+    orders, mails = write_orders(tmp_path), tmp_path / "mails"
+
+    report = every_fault(build_command("mailing_service.py", str(mails)), input=orders, **SERVICE_OPTIONS)
+
+    assert (report.wrong, report.failing_risks) == ([], []), report
+    assert set(mails.read_text().splitlines()) == set(orders.read_text().splitlines())
+    assert "--invent-records" in report.coverage.omissions[-1]
+
+
 def test_default_input_is_copied_in_batches_that_the_broker_accepts():
     report = judge("correct", "backlog records=3000", real_broker_property=["message.max.bytes=20000"])
 
@@ -91,6 +102,15 @@ def test_service_that_skips_the_end_of_a_large_poll_loses_records(tmp_path, brok
     options = {**SERVICE_OPTIONS, "real_brokers": broker_count, "input": orders, "key_separator": key_separator}
 
     report = every_fault(build_command("truncating_service.py"), faults="backlog", **options)
+
+    assert list_verdicts(report) == {CASE: "lost 3/3"}, report
+
+
+@pytest.mark.timeout(1200)
+def test_service_that_discards_the_uncommitted_end_of_each_poll_loses_records(tmp_path):
+    command = build_command("discarding_service.py")
+
+    report = every_fault(command, faults="backlog", input=write_orders(tmp_path), timeout=8, **SERVICE_OPTIONS)
 
     assert list_verdicts(report) == {CASE: "lost 3/3"}, report
 

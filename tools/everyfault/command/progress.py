@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import sys
+import threading
+import time
 from collections.abc import Iterator
-from contextlib import contextmanager, nullcontext
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from rich.console import Console
@@ -23,20 +25,23 @@ if TYPE_CHECKING:
     from everyfault.modes import AnySettings
     from everyfault.report.redaction import Redactor
 
+_MAX_SILENCE_S = 30.0
+
 
 @contextmanager
 def show_progress(settings: AnySettings, redactor: Redactor) -> Iterator[Monitor]:
-    """Yield the monitor of a trial. Only a terminal gets a progress bar."""
+    """Yield the monitor of a trial. A terminal gets a progress bar, and a log gets a line after each long silence."""
     columns = (TextColumn("{task.description}"), BarColumn(), MofNCompleteColumn(), TimeRemainingColumn())
     bar = Bar(*columns, console=Console(stderr=True), transient=True)
-    with bar if sys.stderr.isatty() else nullcontext():
-        yield _Display(bar, settings, redactor)
+    display = _Display(bar, settings, redactor)
+    with bar if sys.stderr.isatty() else display.break_silences():
+        yield display
 
 
 class _Display(Monitor):
     """Prints a line for each case of an application, since each takes seconds.
 
-    The stages are only in the bar, so that the cause of a failed start is the first line of a log.
+    A log names a stage only if that takes long, so that the cause of a failed start is usually its first line.
     """
 
     def __init__(self, bar: Bar, settings: AnySettings, redactor: Redactor) -> None:
@@ -47,8 +52,29 @@ class _Display(Monitor):
         self._repeat = settings.repeat
         self._is_application = isinstance(settings, DeliverySettings)
         self._is_long = self._is_application or settings.repeat > 1 or settings.pairs > 0
+        self._start_time = self._line_time = time.monotonic()
+        self._stage = "starting"
+
+    @contextmanager
+    def break_silences(self) -> Iterator[None]:
+        """Within the block, print the current stage whenever no line has been printed for a long time."""
+        has_ended = threading.Event()
+
+        def watch() -> None:
+            while not has_ended.wait(self._line_time + _MAX_SILENCE_S - time.monotonic()):
+                if time.monotonic() - self._line_time >= _MAX_SILENCE_S:
+                    self._print(f"still running after {time.monotonic() - self._start_time:.0f} s: {self._stage}")
+
+        thread = threading.Thread(target=watch, daemon=True)
+        thread.start()
+        try:
+            yield
+        finally:
+            has_ended.set()
+            thread.join()
 
     def show_stage(self, text: str) -> None:
+        self._stage = text
         self._bar.update(self._task, description=text)
 
     def show_wrong_run(self, result: Result) -> None:
@@ -69,8 +95,10 @@ class _Display(Monitor):
         if not progress.done and self._is_long and progress.total * self._repeat > 1:
             repetitions = f", each at least {self._repeat:,} times" if self._repeat > 1 else ""
             self._print(f"running {format_count(progress.total, 'case')}{repetitions}")
+        self._stage = f"{progress.done} of {format_count(progress.total, 'case')} done"
         text = f"{progress.wrong} wrong" if progress.wrong else "trying"
         self._bar.update(self._task, completed=progress.done, total=progress.total, description=text)
 
     def _print(self, line: str, style: str = "") -> None:
+        self._line_time = time.monotonic()
         self._bar.console.print(Text(visible(line), style), soft_wrap=True)

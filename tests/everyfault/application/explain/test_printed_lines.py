@@ -57,6 +57,23 @@ def test_error_of_a_restart_is_shown_if_the_killed_process_has_printed_none():
     assert result.printed_lines == ["ERROR duplicate key"]
 
 
+LOCKED = "store: database is locked"
+
+
+@pytest.mark.parametrize(
+    ("first", "restart"),
+    [
+        pytest.param(build_printing_attempt([], ["retry 1", "retry 2", "retry 3", LOCKED], "Produce"), None, id="late"),
+        pytest.param(build_printing_attempt([], [], "Produce", has_crashed=True), LOCKED, id="after a restart"),
+        pytest.param(build_printing_attempt([], [], "Produce", output=LOCKED), None, id="before the fault"),
+    ],
+)
+def test_unusual_line_is_shown_although_it_does_not_look_like_an_error(first, restart):
+    restarts = [] if restart is None else [build_attempt("Produce", output=f"{USUAL}\n{restart}")]
+
+    assert judge(first, *restarts).printed_lines[-1:] == [LOCKED]
+
+
 def test_error_of_a_process_that_ended_before_the_fault_is_not_shown():
     earlier = build_attempt("Fetch", exit_code=1, output="ERROR too early")
 

@@ -97,7 +97,7 @@ def test_late_commit_keeps_its_warning_if_another_request_is_refused():
     refusal, late_commit = list_warnings("DescribeConfigs:0 Fetch:4 OffsetCommit:2")
 
     assert "DescribeConfigs v0" in refusal
-    assert "committed only at the end" in late_commit
+    assert "committed only once" in late_commit
 
 
 @pytest.mark.parametrize("versions", [TELEGRAF, SARAMA], ids=["Telegraf", "sarama"])

@@ -98,6 +98,10 @@ def test_second_group_without_commits_gets_the_longer_quiet_time_and_a_warning()
     assert "no group offsets show when the service has processed topic orders" in next(pace.describe())
 
 
+def test_service_whose_commits_stay_behind_is_not_told_that_it_has_no_offsets():
+    assert "commits do not reach the end of topic orders" in next(learn_pace(HALF_COMMITTED).describe())
+
+
 @pytest.mark.parametrize("fields", [{}, {"output_count": 19}, {"is_rerun": True}])
 def test_service_is_stopped_exactly_when_its_remaining_quiet_time_ends(fields):
     pace = learn_pace()

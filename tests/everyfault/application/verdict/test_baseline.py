@@ -5,9 +5,10 @@ import pytest
 from everyfault.application.explain.baseline_checks import check_baseline
 from everyfault.application.explain.baseline_warnings import list_baseline_warnings
 from everyfault.application.faults.table import list_faults
-from everyfault.application.model.transfers import WriteState
+from everyfault.application.model.transfers import LATEST_TIMESTAMP, WriteState
 from everyfault.cases.errors import BaselineFailedError
 from everyfault.process.placeholders import INPUT_TOPIC
+from kafkaproto.messages.list_offsets_request import ListOffsetsPartition, ListOffsetsTopic
 from tests.everyfault.application.runs import (
     build_attempt,
     build_baseline,
@@ -17,6 +18,7 @@ from tests.everyfault.application.runs import (
     build_write,
 )
 
+EARLIEST_TIMESTAMP = -2
 NUMBERS = [str(number) for number in range(1, 21)]
 
 
@@ -27,7 +29,7 @@ def list_warnings(run, **settings):
 @pytest.mark.parametrize(
     ("first", "second", "prints", "message"),
     [
-        ("", "", False, "no record to {output_topic}; .* auto.offset.reset=earliest"),
+        ("", "", False, "no record to {output_topic}"),
         ("", "", True, "prints no line"),
         ("ab", "ac", False, "only the first has b\n  only the second has c.* --compare key"),
         ("a", "aa", True, "only the first has nothing\n  only the second has a.* --compare-pattern"),
@@ -39,6 +41,52 @@ def test_baseline_without_repeatable_output_is_rejected(first, second, prints, m
         check_baseline(build_baseline(build_run(first, prints=prints), build_run(second, prints=prints)))
 
 
+def build_lookup(timestamp):
+    partitions = [ListOffsetsPartition(timestamp=timestamp)]
+    return build_request("ListOffsets", topics=[ListOffsetsTopic(name="orders", partitions=partitions)])
+
+
+@pytest.mark.parametrize(
+    ("timestamp", "fetched_topic", "is_advised"),
+    [
+        pytest.param(LATEST_TIMESTAMP, INPUT_TOPIC, True, id="latest"),
+        pytest.param(EARLIEST_TIMESTAMP, INPUT_TOPIC, False, id="earliest, with a stored position"),
+        pytest.param(LATEST_TIMESTAMP, "other", False, id="it monitors its lag in another topic"),
+    ],
+)
+def test_earliest_is_advised_only_to_a_consumer_that_starts_at_the_end(timestamp, fetched_topic, is_advised):
+    run = build_run("", build_attempt(build_lookup(timestamp), "Fetch"), inputs="ab", fetched={fetched_topic: []})
+
+    with pytest.raises(BaselineFailedError) as raised:
+        check_baseline(build_baseline(run))
+
+    assert ("auto.offset.reset=earliest" in str(raised.value)) == is_advised
+
+
+@pytest.mark.parametrize(("timestamp", "is_advised"), [(LATEST_TIMESTAMP, True), (EARLIEST_TIMESTAMP, False)])
+def test_earliest_is_advised_only_to_a_later_stage_that_starts_at_the_end(timestamp, is_advised):
+    attempt = build_attempt(build_lookup(timestamp), "Fetch", "Produce")
+
+    (warning,) = list_warnings(build_run("a", attempt, topics={"stage": "b"}, fetched={"stage": []}))
+
+    assert ("auto.offset.reset=earliest" in warning) == is_advised
+
+
+@pytest.mark.parametrize(
+    ("records", "committed_count", "is_warned"),
+    [
+        pytest.param("abc", 2, True, id="one too low"),
+        pytest.param("abc", 3, False, id="correct"),
+        pytest.param("abc", 0, False, id="no commits"),
+        pytest.param("ab", 2, False, id="incomplete batch"),
+    ],
+)
+def test_commit_that_is_one_too_low_is_named(records, committed_count, is_warned):
+    warnings = list_warnings(build_run(records, inputs="abc", committed_count=committed_count))
+
+    assert any("commit the offset that follows" in warning for warning in warnings) == is_warned
+
+
 @pytest.mark.parametrize(
     ("run", "text"),
     [
@@ -47,7 +95,7 @@ def test_baseline_without_repeatable_output_is_rejected(first, second, prints, m
         (build_run("aab"), "1 of the 3 compared records"),
         (build_run("a", writes=[build_write("a")] * 3), "took 2 records for retries"),
         (build_run("a", writes=[build_write("ab", WriteState.UNACKNOWLEDGED)]), "lacks 1 record whose write failed"),
-        (build_run("a", build_attempt("Fetch", "OffsetCommit"), prints=True), "auto.commit.interval.ms"),
+        (build_run("a", build_attempt("Fetch", "OffsetCommit"), prints=True), "let the application commit more"),
         (build_run("a", inputs="ab", fetched={INPUT_TOPIC: [(0, 0)]}), "fetches only 1 of the 2 input records"),
         (build_run(["started"], inputs=NUMBERS, prints=True), "hardly depends on the input, with 1 line for 20"),
         (build_run("abcdefghijklm", inputs=NUMBERS, prints=True), "hardly depends on the input, with 13 lines"),

@@ -164,6 +164,12 @@ def test_usual_cause_follows_from_the_requests(records, attempts, cause):
     assert cause in judge(build_run(records, *attempts), exactly_once=True).delivery.cause
 
 
+def test_idempotent_producer_is_not_advised_to_enable_idempotence():
+    run = build_run("abcc", writes=[build_write("abcc")._replace(producer=(1, 0))])
+
+    assert judge(run, exactly_once=True).delivery.cause.endswith("has stored it; let the client retry")
+
+
 def test_failed_write_without_an_input_is_named_as_the_cause():
     run = build_run("a", PRODUCER, writes=[build_write("bc", WriteState.UNACKNOWLEDGED)])
 

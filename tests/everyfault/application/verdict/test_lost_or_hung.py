@@ -124,6 +124,17 @@ class TestBacklog:
         assert (result.shown, [record.offset for record in result.delivery.lost_inputs]) == ("lost 3/3", [9, 10, 11])
         assert "full queue, and never goes on" not in result.delivery.cause
 
+    def test_service_that_goes_on_and_then_stalls_again_has_lost_the_copies_that_it_has_passed(self):
+        late_output = {OUTPUT_TOPIC: build_entries(IDS[10:11])}
+        continued = build_copied(
+            [*IDS[:9], IDS[10]], attempt=STALLED_POLLING, committed_count=11, late_output=late_output
+        )
+        runs = [self.STALLED, continued]
+
+        result = self.judge(ONE_COPY_EACH, self.STALLED, USUAL, continued, *runs, *runs)
+
+        assert result.shown == "lost 3/3"
+
     def test_service_that_ignores_further_input_hangs(self):
         assert self.judge(ONE_COPY_EACH, self.STALLED, USUAL, self.STALLED).shown == "hung 1/1"
 

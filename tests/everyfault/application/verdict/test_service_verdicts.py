@@ -86,7 +86,7 @@ def test_service_is_restarted_if_it_may_not_have_finished(reason, records, is_re
 def test_commit_interval_is_named_if_it_dominates(commit_wait_s, is_named):
     attempt = RELAY._replace(stop=ServiceStop(StopReason.COMMITTED, commit_wait_s=commit_wait_s))
 
-    assert ("commit.interval.ms" in "".join(name_slow_settings(build_run("a", attempt, seconds=35)))) == is_named
+    assert ("commit interval speeds up" in "".join(name_slow_settings(build_run("a", attempt, seconds=35)))) == is_named
 
 
 def test_service_that_exits_with_0_is_restarted_and_its_duplicates_count():

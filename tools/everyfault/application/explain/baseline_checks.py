@@ -113,8 +113,10 @@ def _explain_missing_output(baseline: Baseline, sources: list[str]) -> str:
         advice.append("check that it accepts the records of --input, and does not write to another cluster")
     elif baseline.settings.service and not ledger.inputs:
         problem += "; it has no input, so add --input-topic"
-    elif baseline.reads_input and "ShareFetch" not in baseline.apis:
+    elif any(map(ledger.has_started_at_end, {record.topic for record in ledger.input_records})):
         problem += "; the input is there before it starts, so it needs auto.offset.reset=earliest"
+    elif ledger.input_records:
+        problem += "; it has fetched none of its input"
     return format_failure(f"without any fault {problem}", ledger.result, advice, describe_responses(ledger))
 
 

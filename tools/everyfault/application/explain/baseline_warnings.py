@@ -40,6 +40,7 @@ def list_baseline_warnings(baseline: Baseline, fetched_topics: Collection[str] =
     yield from dict.fromkeys([*_warn_of_writes(account), *_warn_of_writes(baseline.second)])
     if "Produce" not in baseline.apis and not baseline.call_profiles:
         yield from _warn_of_late_commit(account.ledger)
+    yield from _warn_of_low_commits(baseline)
     yield from _warn_of_topics(baseline)
     yield from _warn_of_equal_keys(baseline)
     if baseline.settings.compares_last:
@@ -85,14 +86,26 @@ def _warn_of_writes(account: Account) -> Iterator[str]:
 def _warn_of_late_commit(ledger: Ledger) -> Iterator[str]:
     """Warn if an application that commits offsets only once has an output at which no fault can hold a write.
 
-    An auto-commit does that if its interval is longer than the input takes to process. The cases can then miss a commit
-    that would come too early in production.
+    The input may fit into one batch, or into the interval of an auto-commit, which look the same in a run. The cases
+    can then miss a commit that would come too early in production.
     """
     commit_count = sum(request.api == "OffsetCommit" for request in ledger.requests)
     if commit_count == 1 and ApiKey.OFFSET_COMMIT not in find_refused_versions(ledger):
         yield (
-            "offsets are committed only at the end, so the cases can miss an early commit; with auto-commit, lower "
-            "auto.commit.interval.ms or give more --input"
+            "offsets are committed only once in a run, so the cases can miss an early commit; give more --input, or "
+            "let the application commit more often"
+        )
+
+
+def _warn_of_low_commits(baseline: Baseline) -> Iterator[str]:
+    """Warn if the last input of each partition is processed, and is the only one that stays uncommitted."""
+    ledger = baseline.first.ledger
+    last_inputs = {(record.topic, record.entry.partition): record for record in baseline.list_work(ledger)}
+    is_one_too_low = set(baseline.list_uncommitted(ledger)) == set(last_inputs.values())
+    if is_one_too_low and any(map(ledger.is_committed, ledger.inputs)) and not baseline.waiting_inputs:
+        yield (
+            "in each partition, the committed offset is that of the last processed record, so each restart repeats "
+            "that record; commit the offset that follows it"
         )
 
 
@@ -216,9 +229,10 @@ def _warn_of_input(ledger: Ledger, *, exactly_once: bool) -> Iterator[str]:
     for topic in sorted(ledger.fetched.keys() & ledger.logs.keys() & {write.topic for write in ledger.writes}):
         skipped = set(ledger.committed.get(topic, ())).difference(ledger.fetched[topic])
         if skipped or (ledger.logs[topic].entries and not ledger.fetched[topic] and not is_state_topic(topic)):
+            advice = "; set auto.offset.reset=earliest" if ledger.has_started_at_end(topic) else ""
             yield (
                 f"without any fault, the application skips records that it has written to topic {topic}, so its next "
-                "stage is not judged on them; set auto.offset.reset=earliest"
+                f"stage is not judged on them{advice}"
             )
     fetches = [request.body for request in ledger.requests if request.api == "Fetch"]
     if exactly_once and any(getattr(fetch, "isolation_level", None) != READ_COMMITTED for fetch in fetches):

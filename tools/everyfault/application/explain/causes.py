@@ -32,8 +32,6 @@ _GENERAL_CAUSES = {
     Outcome.UNEXPECTED: "the output depends on state that a restart loses or on the size of a batch, or an error "
     "message is among it; derive each record from its input alone, or select a part with --compare-pattern; "
     "counts need --compare last",
-    Outcome.REORDERED: "later records are written before a failed send is repeated; enable idempotence, let the client "
-    "retry, and write no later record of a key after a send has failed for good",
     Outcome.FAILED: "every restart fails too; see its last output, and check for state that a failure leaves behind",
     Outcome.HUNG: "it ignores an error after which its client stalls, blocks without a timeout, or waits for a count "
     "of records that a restart cannot reach; exit on errors, set timeouts, and end at the input's end offsets",
@@ -89,9 +87,18 @@ def _explain(case: Case, verdict: Verdict, baseline: Baseline) -> History | str:
         return COMPARE_IDS_ADVICE
     if outcome is Outcome.DUPLICATED:
         return _explain_duplicates(case, ledger)
+    if outcome is Outcome.REORDERED:
+        return (
+            f"later records are written before a failed send is repeated; {_advise_on_retries(ledger)}, and write no "
+            "later record of a key after a send has failed for good"
+        )
     if outcome is Outcome.HUNG and ledger.stop is not None:
         return _explain_stall(case, ledger)
     return _GENERAL_CAUSES[outcome]
+
+
+def _advise_on_retries(ledger: Ledger) -> str:
+    return "let the client retry" if ledger.has_idempotent_writes else "enable idempotence and let the client retry"
 
 
 def _has_overtaken_first_batch(ledger: Ledger) -> bool:
@@ -169,7 +176,7 @@ def _explain_loss(verdict: Verdict, baseline: Baseline) -> History | str:
         return "a call failed, and its records did not arrive later; check the result of each call before the commit"
     if ledger.has_failed_write and not has_crashed:
         return (
-            "a write failed, and its records were not sent again; enable retries and idempotence, check each result, "
+            f"a write failed, and its records were not sent again; {_advise_on_retries(ledger)}, check each result, "
             "and exit with an error if a write fails for good"
         )
     if not baseline.reads_input:
@@ -195,5 +202,5 @@ def _explain_duplicates(case: Case, ledger: Ledger) -> str:
         )
     has_disturbed_write = any(fault.point.api == "Produce" and fault.disturbs_request for fault in list_faults(case))
     if len(ledger.attempts) == 1 and has_disturbed_write:
-        return "a send is repeated although the broker has stored it; enable idempotence, and let the client retry"
+        return f"a send is repeated although the broker has stored it; {_advise_on_retries(ledger)}"
     return "records are processed again, since their offsets were not committed with the output; use a transaction"

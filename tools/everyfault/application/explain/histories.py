@@ -124,7 +124,7 @@ class _Tracer:
         elif self._ledger.originals:
             advice = "check whether a full queue or a large poll makes the application drop records"
         else:
-            advice = "the run does not show why, so look for where the application discards a fetched record"
+            advice = "look for an error in its output, and for where the application discards a fetched record"
         return History(HistoryKind.UNKNOWN, fact, advice)
 
     def _find_last_stage(self, origin: Input, source: str) -> Input:
@@ -221,7 +221,7 @@ class _Tracer:
             advice = "commit only what is stored, also when a flush times out or the consumer closes"
         elif any(write.time <= commit.time for write in writes):
             fact += ", while the write is still pending"
-            advice = "turn off auto-commit, wait for the result of each write, and commit afterwards"
+            advice = "wait for the result of each write, and commit only afterwards, which an auto-commit does not do"
             mistake = _EARLY_COMMIT
         elif self._ledger.input_log.bad_keys:
             # The service was killed at this commit, so the run does not show whether it would still have written.

@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
+from everyfault.cases.broker_apis import READ_APIS
+
 if TYPE_CHECKING:
     from everyfault.application.model.ledger import Ledger
 
@@ -22,8 +24,8 @@ def name_slow_settings(ledger: Ledger) -> Iterator[str]:
     # If the service or its child processes did not react to SIGTERM, other warnings explain the slow shutdown.
     shutdown_s = 0.0 if stop.was_killed or stop.has_late_descendants else stop.shutdown_s
     phases = (
-        (stop.commit_wait_s, f"waits to commit; a shorter commit interval ({_name_commit_setting(ledger)})"),
-        (shutdown_s, "shuts down; a shorter poll timeout or fetch wait (such as fetch.max.wait.ms)"),
+        (stop.commit_wait_s, f"waits to commit; a shorter commit interval{_name_commit_setting(ledger)}"),
+        (shutdown_s, f"shuts down; {_advise_on_shutdown(ledger)}"),
         (stop.startup_s, "starts, before its first request; a faster start"),
     )
     for seconds, phrase in phases:
@@ -35,5 +37,12 @@ def _name_commit_setting(ledger: Ledger) -> str:
     client_ids = {request.client_id or "" for request in ledger.requests}
     for part, setting in _COMMIT_SETTINGS.items():
         if any(part in client_id for client_id in client_ids):
-            return setting
-    return "such as auto.commit.interval.ms"
+            return f" ({setting})"
+    return ""
+
+
+def _advise_on_shutdown(ledger: Ledger) -> str:
+    fetches = [request.body for request in ledger.requests if request.api in READ_APIS]
+    if any(getattr(fetch, "max_wait_ms", 0) >= 1000 * _MIN_SECONDS for fetch in fetches):
+        return "a shorter fetch wait (such as fetch.max.wait.ms)"
+    return "a faster shutdown, as with a shorter poll timeout,"

@@ -30,7 +30,8 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
     Causes that the same option would provoke share one entry. The entry on invented records is the last one, since
     those cases reveal defects that no other case does.
     """
-    withheld = [each for each in FAULTS if issubclass(each, Copies) and each.is_withheld(baseline)]
+    inventing = [fault_class for fault_class in FAULTS if issubclass(fault_class, Copies)]
+    withheld = [fault_class for fault_class in inventing if fault_class.is_withheld(baseline)]
     triggers_by_fault = {}
     triggers_by_remedy = defaultdict(list)
     for trigger, remedy, is_shown in _list_table_triggers(results, baseline):

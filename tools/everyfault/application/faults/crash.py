@@ -123,7 +123,7 @@ class Crash(DeliveryFault):
         commits_last = "OffsetCommit" in apis and "Produce" not in apis[apis.index("OffsetCommit") :]
         if not (commits_last and self._is_before_write and self.crash_delay_s):
             return None
-        return f"an auto-commit interval above {self.crash_delay_s:g} s (--faults '{_BEFORE} delay=SECONDS@Produce')"
+        return f"a commit interval above {self.crash_delay_s:g} s (--faults '{_BEFORE} delay=SECONDS@Produce')"
 
     @classmethod
     def list_limits(cls, coverage: FaultCoverage) -> Iterator[str]:

@@ -16,8 +16,17 @@ from everyfault.application.model.attempts import Attempt, SecondInstanceLog, Se
 from everyfault.application.model.entries import Entry, Input, Position
 from everyfault.application.model.input_log import InputLog
 from everyfault.application.model.sources import ACCEPTED_CALLS, LINES, Outputs
-from everyfault.application.model.transfers import Commit, Fetch, TopicLog, Write, WriteState, collect_acks
+from everyfault.application.model.transfers import (
+    LATEST_TIMESTAMP,
+    Commit,
+    Fetch,
+    TopicLog,
+    Write,
+    WriteState,
+    collect_acks,
+)
 from everyfault.cases.broker_apis import READ_APIS
+from kafkaproto.messages import ListOffsetsRequest
 from kafkaproto.protocol.releases import RELEASES
 
 if TYPE_CHECKING:
@@ -133,6 +142,23 @@ class Ledger:
     def acks(self) -> set[int]:
         """The values of ``acks`` in the application's Produce requests."""
         return collect_acks(self.requests)
+
+    @property
+    def has_idempotent_writes(self) -> bool:
+        """Whether the application has written records, and all of them with an idempotent producer."""
+        return bool(self.writes) and all(write.producer is not None for write in self.writes)
+
+    def has_started_at_end(self, topic: str) -> bool:
+        """Return whether the application has looked up an end offset, and has left out the start of a fetched topic.
+
+        A consumer with ``auto.offset.reset=latest`` does that.
+        """
+        lookups = [request.body for request in self.requests if isinstance(request.body, ListOffsetsRequest)]
+        partitions = [partition for lookup in lookups for each in lookup.topics for partition in each.partitions]
+        if topic not in self.fetched or all(partition.timestamp != LATEST_TIMESTAMP for partition in partitions):
+            return False
+        first_entries = {entry.partition: entry for entry in reversed(self.logs[topic].entries)}
+        return any(entry.position not in self.fetched[topic] for entry in first_entries.values())
 
     @property
     def has_output_topic(self) -> bool:

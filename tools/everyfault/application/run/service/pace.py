@@ -129,6 +129,8 @@ class Pace:
         """
         self._topics_without_offsets: list[str] = []
         """The topics that no group reads, or whose records some group did not all commit in the first run."""
+        self._has_partial_commit = False
+        """Whether the first run has committed offsets for such a topic, which stayed behind its end."""
         self._output_count = math.inf
         self._input_count = 0
         self._longest_pause_s = 0.0
@@ -143,6 +145,7 @@ class Pace:
             self._topics_without_offsets = [
                 topic for topic, backlog in status.backlog.items() if not backlog.is_committed
             ]
+            self._has_partial_commit = any(backlog.has_partial_commit for backlog in status.backlog.values())
         self.is_known = True
         self._output_count = min(self._output_count, status.output_count)
         self._input_count = status.input_count
@@ -280,10 +283,12 @@ class Pace:
         topics = self._topics_without_offsets
         if self.is_known and (topics or not (self.group_counts or self._settings.input_command)):
             subject = format_names("topic", topics) if topics else "its input"
+            fact = f"no group offsets show when the service has processed {subject}"
+            if self._has_partial_commit:
+                fact = f"the offsets that the service commits do not reach the end of {subject}"
             yield (
-                f"no group offsets show when the service has processed {subject}, so it was stopped by its fetch "
-                f"positions and a quiet time of {self._get_usual_quiet_s(has_offsets=False):.3g} s; if it can pause "
-                "for longer, set --quiet-time"
+                f"{fact}, so it was stopped by its fetch positions and a quiet time of "
+                f"{self._get_usual_quiet_s(has_offsets=False):.3g} s; if it can pause for longer, set --quiet-time"
             )
         if self.endless_topics:
             endless = format_names("topic", sorted(self.endless_topics))

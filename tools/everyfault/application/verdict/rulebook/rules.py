@@ -124,8 +124,10 @@ def _select_in_wrong_control(records: Records, evidence: Evidence) -> Records:
 def _select_unfinished(records: Records, evidence: Evidence) -> Records:
     if evidence.stop_risk is RiskCode.BAD_RECORD:
         return [record for record in records if may_hold_committed_record(record, evidence.ledger, evidence.baseline)]
-    if evidence.is_unfinished and evidence.ledger.originals and not evidence.passes.has_commits:
-        # A service without commits seems to stall as long as any copy of a backlog is missing.
+    # A service without commits seems to stall as long as any copy of a backlog is missing. One that discards the rest
+    # of each poll goes on with further input, and then seems to stall again at the next burst.
+    has_gone_on = not evidence.passes.has_commits or any(evidence.ledger.late_output.values())
+    if evidence.is_unfinished and evidence.ledger.originals and has_gone_on:
         return [record for record in records if not evidence.passes.includes(record)]
     return records if evidence.is_unfinished else []
 
