@@ -88,15 +88,16 @@ def run_workflow(directory, source):
 @pytest.mark.timeout(1200)
 def test_workflow_passes_a_correct_service_and_shows_its_risk(tmp_path):
     commit, write = LOSSY_SERVICE.splitlines(keepends=True)[-2:]
-    source = LOSSY_SERVICE.replace(commit + write, write + commit).replace('"earliest"', '"latest"')
+    # The service stops at a record that is not JSON.
+    source = LOSSY_SERVICE.replace(commit + write, f'    __import__("json").loads(order.value())\n{write}{commit}')
 
     process = run_workflow(tmp_path, source)
 
     assert process.returncode == 0, process.stdout + process.stderr
     first, *_, totals, warning = process.stdout.splitlines()
-    assert first == "The application passes with 1 risk: latest."
+    assert first == "The application passes with 1 risk: bad-record."
     assert totals.endswith("none wrong, 1 risk")
-    assert warning.startswith("::warning::risk latest: ")
+    assert warning.startswith("::warning::risk bad-record: ")
     assert len(warning) < 500
     assert 'failures="0"' in (tmp_path / "reports/delivery.xml").read_text("utf-8")
 

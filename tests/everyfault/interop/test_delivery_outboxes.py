@@ -45,6 +45,7 @@ def test_service_that_drops_a_rejected_row_has_no_caller_and_has_not_stalled():
 def test_command_must_report_a_failed_write_or_deliver_it_later(step, verdict, risks):
     report = every_fault([*OUTBOX, step], **OPTIONS)
     assert (list_verdicts(report), list(list_risks(report))) == ({REJECTION: verdict}, risks), report
+    assert report.failing_risks == report.risks
 
 
 def test_service_that_has_committed_all_is_restarted_before_a_record_is_lost():

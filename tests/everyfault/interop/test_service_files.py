@@ -30,6 +30,7 @@ def test_rows_in_the_work_directory_are_judged(commit, verdict, lost_count):
 
     assert report.record_count == 20
     assert [(result.shown, result.delivery.lost) for result in report.results] == [(verdict, lost_count)], report
+    assert [risk.code for risk in report.failing_risks] == ["unreached-output"]
 
 
 def test_rows_of_an_earlier_run_are_rejected_and_left_in_place(tmp_path):

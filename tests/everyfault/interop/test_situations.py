@@ -78,6 +78,7 @@ def test_losses_at_latest_are_a_risk_that_names_the_records(monkeypatch):
     assert [(result.outcome, result.right) for result in report.results] == [(Outcome.LOST, True)] * 2, report
     risk = list_risks(report)["latest"]
     assert set(risk.cases) == {name_case("no-offset"), name_case("expired-offset")}
+    assert report.failing_risks == [risk]
     assert risk.inputs
     assert all(result.case in list_default_cases() for result in report.results)
 

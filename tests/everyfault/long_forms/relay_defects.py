@@ -23,7 +23,8 @@ class Mode(NamedTuple):
 
     def as_service(self) -> Mode:
         """Return this mode for a relay that runs until it is stopped."""
-        return self._replace(name=f"{self.name}-service", options={**self.options, "service": True})
+        options = {**self.options, "service": True, "invent_records": True}
+        return self._replace(name=f"{self.name}-service", options=options)
 
     def with_two_instances(self) -> Mode:
         """Return this mode for a service of which two processes run."""

@@ -60,6 +60,15 @@ class Trial(NamedTuple):
         """Whether the application was judged in full, and has neither a wrong case nor a failing risk."""
         return self.has_verdict and not self.wrong and not self.failing_risks
 
+    @property
+    def accepted_risks(self) -> list[str]:
+        """The risks with which the application passes only if ``--accept-risk`` names them.
+
+        No application in the catalogs prints its output, and ``latest`` makes a case with skipped inputs ``lost``.
+        """
+        codes = ["unreached-output", *(["latest"] if "lost" in self.right else [])]
+        return [code for code in self.risks if code in codes and code not in self.failing_risks]
+
     def summarize(self) -> str:
         """Return the number of wrong cases, the failing risks and the time."""
         result = f"{len(self.wrong_cases)} of {self.case_count} wrong" if self.has_verdict else "no verdict"

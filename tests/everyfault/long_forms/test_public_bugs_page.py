@@ -92,7 +92,8 @@ def test_page_counts_the_configurations_with_a_risk_and_with_only_selected_cases
 
     page = render_results()
 
-    assert "accused: 0 of 3.** Of the same configurations, 2 get a risk, and 1 ran only selected cases." in page
+    assert "accused: 0 of 3.** " in page
+    assert "0 pass only with `--accept-risk`, 2 get a risk, and 1 ran only selected cases." in page
     assert "`latest` (2)" in page
 
 
@@ -155,7 +156,7 @@ def test_reviews_explain_each_committed_trial():
 def test_readme_repeats_the_figures_of_the_page():
     (paragraph,) = (text for text in (ROOT / "README.md").read_text("utf-8").split("\n\n") if "unseen" in text)
     summary, _, _ = (ROOT / "docs/reference/public-bugs.md").read_text("utf-8").partition("\n## ")
-    figure = re.compile(r"\d+ (?:of \d+|get a risk|ran only selected cases)")
+    figure = re.compile(r"\d+ (?:of \d+|pass only with|get a risk|ran only selected cases)")
 
     assert figure.findall(paragraph) == figure.findall(summary)
-    assert len(figure.findall(summary)) == 5
+    assert len(figure.findall(summary)) == 6

@@ -202,3 +202,10 @@ def test_damaged_row_is_an_error_that_names_its_line_and_loses_no_row(empty_resu
         store_runs(delivery.FORM_NAME, "sarama-safe", PASS)
 
     assert path.read_text("utf-8") == text
+
+
+@pytest.mark.parametrize("service", SERVICES, ids=lambda service: service.name)
+def test_catalog_accepts_the_risk_that_the_stored_trials_need(service):
+    trials = load_results("services-test")[service.name]
+
+    assert ",".join({code for trial in trials for code in trial.accepted_risks}) == service.program.accepted_risk

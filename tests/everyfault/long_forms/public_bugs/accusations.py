@@ -30,6 +30,8 @@ class Accusations(NamedTuple):
     judged: Sequence[str]
     not_run: Sequence[str]
     accused: Sequence[str]
+    with_accepted_risk: Sequence[str]
+    """Those that pass only with ``--accept-risk``."""
     with_risk: Sequence[str]
     with_selected_cases: Sequence[str]
     """Those that had no trial with all default cases."""
@@ -46,6 +48,7 @@ def count_accusations(form_name: str, results: Results) -> Accusations:
         judged,
         not_run=[name for name in names if name not in results],
         accused=[name for name in judged if not all(trial.passes for trial in results[name])],
+        with_accepted_risk=[name for name in judged if any(trial.accepted_risks for trial in results[name])],
         with_risk=[name for name in judged if risks[name]],
         with_selected_cases=[name for name in judged if all(trial.faults for trial in results[name])],
         risk_counts=Counter(code for codes in risks.values() for code in codes),

@@ -14,7 +14,15 @@ from tests.everyfault.long_forms.public_bugs.accusations import Accusations
 from tests.everyfault.long_forms.results import Trial, load_results
 from tests.everyfault.long_forms.services import checks as services
 
-_TITLES = ("Configurations", "File of results", "Correct", "Accused", "With a risk", "Only selected cases")
+_TITLES = (
+    "Configurations",
+    "File of results",
+    "Correct",
+    "Accused",
+    "Need `--accept-risk`",
+    "With a risk",
+    "Only selected cases",
+)
 _DEFECT_TITLES = ("Program", "Client", "Hangs", "In its stored trials")
 _CONFIGURATIONS = {
     delivery.FORM_NAME: "[Producers and relays](delivery.md#results-of-common-clients)",
@@ -28,6 +36,9 @@ A configuration is accused if any of its trials has a wrong case, a risk that fa
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
 
 {table}
+The configurations that need `--accept-risk` are counted apart, since the trial fails without that option, and what it reports is true.
+Either they keep their framework's default of starting at the latest offset and have skipped inputs, or they write to a file that no fault can reach.
+
 A [risk](delivery.md#what-should-i-do-about-a-risk) that does not fail the trial is no accusation, but the user has to read and judge that risk.
 These are the risks, each with the number of correct configurations that get it: {risks}.
 
@@ -48,7 +59,8 @@ def format_figures(accusations: Mapping[str, Accusations]) -> str:
     text = (
         "- **Correct configurations that are accused:"
         f" {sum(len(form.accused) for form in forms)} of {sum(len(form.judged) for form in forms)}.**"
-        f" Of the same configurations, {sum(len(form.with_risk) for form in forms)} get a risk,"
+        f" Of the same configurations, {sum(len(form.with_accepted_risk) for form in forms)} pass only with"
+        f" `--accept-risk`, {sum(len(form.with_risk) for form in forms)} get a risk,"
         f" and {sum(len(form.with_selected_cases) for form in forms)} ran only selected cases."
     )
     if missing_count := sum(len(form.not_run) for form in forms):
@@ -74,6 +86,7 @@ def _format_row(form_name: str, form: Accusations) -> Sequence[str]:
         link_results(form_name),
         f"{len(form.judged)}, and {len(form.not_run)} {NOT_RUN}" if form.not_run else str(len(form.judged)),
         format_names(form.accused) or "none",
+        str(len(form.with_accepted_risk)),
         str(len(form.with_risk)),
         str(len(form.with_selected_cases)),
     )

@@ -38,6 +38,8 @@ class Program(NamedTuple):
     """Whether two instances divide the input between them, as the members of a group do."""
     install_environment: Mapping[str, str] = MappingProxyType({})
     """Environment variables for npm."""
+    accepted_risk: str = ""
+    """The value of ``--accept-risk``, for a program that starts at the latest offset or stores into a file."""
 
 
 class Service(NamedTuple):
@@ -76,7 +78,9 @@ _COMMIT_INTERVAL = "commit.interval.ms=5000"
 
 def _define_faststream(version: str) -> Program:
     packages = [f"faststream=={version}", CONFLUENT_PACKAGE]
-    return Program(Library("FastStream", version, "Python"), "services/faststream_billing.py", packages)
+    return Program(
+        Library("FastStream", version, "Python"), "services/faststream_billing.py", packages, accepted_risk="latest"
+    )
 
 
 STREAMS = Program(
@@ -93,17 +97,20 @@ _CONNECT = Program(
                f"{INSTALL_DIR}/worker.properties", f"{INSTALL_DIR}/sink.properties"],
     environment=["DATA_DIR={work_dir}"],
     options=["--output-command", "cat {work_dir}/invoices.txt"],
+    accepted_risk="unreached-output",
 )  # fmt: skip
 _SPRING = Program(
     Library("Spring Kafka on Boot", _SPRING_BOOT_VERSION, "Java"), "services/spring",
     packages=[f"org.springframework.boot:spring-boot-starter-kafka:{_SPRING_BOOT_VERSION}"],
     arguments=["billing.BillingApplication"],
+    accepted_risk="latest",
 )  # fmt: skip
 _OLD_FASTSTREAM = _define_faststream("0.6.2")
 _FASTSTREAM = _define_faststream("0.6.4")
 _QUIX = Program(
     Library("Quix Streams", _QUIX_VERSION, "Python"), "services/quix_billing.py",
     packages=[f"quixstreams=={_QUIX_VERSION}"],
+    accepted_risk="latest",
 )  # fmt: skip
 _FLINK = Program(
     Library("Flink", _FLINK_VERSION, "Java"), "services/flink",
@@ -148,6 +155,7 @@ _SQLITE = Program(
     arguments=[_DATABASE],
     options=["--setup", f'sqlite3 {_DATABASE} "CREATE TABLE invoices (order_id TEXT)"',
              "--output-command", f'sqlite3 {_DATABASE} "SELECT order_id FROM invoices"'],
+    accepted_risk="unreached-output",
 )  # fmt: skip
 
 SERVICES: Sequence[Service] = (

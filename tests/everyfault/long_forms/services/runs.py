@@ -11,7 +11,7 @@ from tests.everyfault.long_forms.runs import BROKER_COUNT, Run, run_every_fault
 from tests.everyfault.long_forms.services.catalog import Service
 from tests.everyfault.long_forms.services.installation import Installation
 
-_SERVICE_OPTIONS = ("--service", "--broker-listen", "127.0.0.1:9092")
+_SERVICE_OPTIONS = ("--service", "--invent-records", "--broker-listen", "127.0.0.1:9092")
 _MAX_RISKS = 2
 """More risks for a correct service would teach users to ignore them."""
 
@@ -21,6 +21,8 @@ def list_arguments(installation: Installation, *options: str) -> list[str]:
     arguments = ["--real-brokers", str(BROKER_COUNT), *_SERVICE_OPTIONS]
     arguments += installation.service.program.input_options
     arguments += installation.service.program.options
+    if installation.service.program.accepted_risk:
+        arguments += ["--accept-risk", installation.service.program.accepted_risk]
     if installation.service.exactly_once:
         arguments.append("--exactly-once")
     return [*arguments, *options, "--", *installation.build_command()]
