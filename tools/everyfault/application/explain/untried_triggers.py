@@ -11,12 +11,12 @@ from typing import TYPE_CHECKING
 
 from everyfault.application.faults.mock_actions import BrokerErrors
 from everyfault.application.faults.situations.backlog import Backlog
-from everyfault.application.faults.situations.copies import Copies
 from everyfault.application.faults.table import FAULTS, find_class
 from everyfault.application.model.omissions import Omission
 from everyfault.cases.fault_specs import BROKER_FAULTS
 
 if TYPE_CHECKING:
+    from everyfault.application.faults.delivery_fault import DeliveryFault
     from everyfault.application.verdict.comparison.compared_runs import Baseline
     from everyfault.cases.points import Injection
     from everyfault.report.results import Result
@@ -30,8 +30,7 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
     Causes that the same option would provoke share one entry. The entry on invented records is the last one, since
     those cases reveal defects that no other case does.
     """
-    inventing = [fault_class for fault_class in FAULTS if issubclass(fault_class, Copies)]
-    withheld = [fault_class for fault_class in inventing if fault_class.is_withheld(baseline)]
+    withheld = [fault_class for fault_class in FAULTS if fault_class.is_withheld(baseline)]
     triggers_by_fault = {}
     triggers_by_remedy = defaultdict(list)
     for trigger, remedy, is_shown in _list_table_triggers(results, baseline):
@@ -54,7 +53,7 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
         yield Omission.build_shown(_describe_withheld_cases(withheld, baseline))
 
 
-def _describe_withheld_cases(fault_classes: Sequence[type[Copies]], baseline: Baseline) -> str:
+def _describe_withheld_cases(fault_classes: Sequence[type[DeliveryFault]], baseline: Baseline) -> str:
     condition = "" if baseline.settings.instances == 2 else " (with --instances 2)"
     names = [each.name + (condition if each.needs_second_instance else "") for each in fault_classes]
     return (

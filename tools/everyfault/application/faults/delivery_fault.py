@@ -317,6 +317,11 @@ class DeliveryFault(Injection):
         return "--service" if cls.needs_service and not baseline.settings.service else f"--faults {cls.name}"
 
     @classmethod
+    def is_withheld(cls, baseline: Baseline) -> bool:
+        """Return whether the fault suits the application, but is a default case only with ``--invent-records``."""
+        return False
+
+    @classmethod
     def concerns(cls, baseline: Baseline) -> bool:
         """Return whether the fault's `trigger` is known to apply to this application, so the text report names it."""
         return baseline.settings.service or not cls.needs_service

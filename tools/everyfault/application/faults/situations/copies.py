@@ -120,7 +120,6 @@ class Copies(Situation):
 
     @classmethod
     def is_withheld(cls, baseline: Baseline) -> bool:
-        """Return whether the case suits the service, and the default cases lack it without ``--invent-records``."""
         settings = baseline.settings
         has_defaults = settings.service and settings.named_faults is None
         return has_defaults and not settings.invent_records and cls.find_obstacle(baseline) is None
