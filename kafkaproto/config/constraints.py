@@ -169,6 +169,11 @@ EXAMPLES = Constraints(
 """Example constraints, each with its source. The defaults of Kafka 4.4 satisfy all of them at every level."""
 
 
+def selects_builtin(path: str | PathLike[str]) -> bool:
+    """Return whether `load_constraints` returns the bundled constraints for this path, and reads no file."""
+    return path == BUILTIN and not Path(path).is_file()
+
+
 def load_constraints(path: str | PathLike[str], *, warn: Callable[[str], object] | None = None) -> Constraints:
     """Load constraints from a file: Python if its name ends in ``.py``, otherwise TOML.
 
@@ -177,7 +182,7 @@ def load_constraints(path: str | PathLike[str], *, warn: Callable[[str], object]
 
     ``warn`` receives a line for each rule that has no meaning for the type of its config. By default, that is logged.
     """
-    if path == BUILTIN and not Path(path).is_file():
+    if selects_builtin(path):
         from kafkaproto.config.release_constraints import build_release_constraints
 
         return build_release_constraints()

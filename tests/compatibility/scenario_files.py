@@ -4,7 +4,7 @@ from pathlib import Path
 
 from mockcontroller.options.scenario import read_scenario
 from tests.compatibility.recordings import RANDOM_RECORD_FIELDS, mask
-from tests.support.mocks.control_port import control_port
+from tests.support.mocks.control_port import control_port_with_token
 
 SCENARIOS = Path(__file__).with_name("data") / "scenarios"
 
@@ -12,7 +12,7 @@ SCENARIOS = Path(__file__).with_name("data") / "scenarios"
 def record_scenarios():
     """Start each scenario, and return its options, state and faults by file name."""
     results = {}
-    with control_port() as port:
+    with control_port_with_token() as port:
         for path in sorted(SCENARIOS.iterdir()):
             cluster = port.start_cluster(scenario=str(path), seed=1)
             state = port.request("GET", f"/clusters/{cluster['id']}/state").body

@@ -137,7 +137,7 @@ def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
     """Build the application, in which ``guard`` checks every route except the live page's files."""
 
     async def run_operation(operation: Operation, request: Request) -> Response:
-        arguments = await _parse_arguments(operation.run, request)
+        arguments = await _parse_arguments(operation.run, request, guard)
         result = await operation.run(clusters, **arguments)
         if result is None:
             return Response(status_code=204)
@@ -174,11 +174,14 @@ async def _respond_to_rejection(_: Request, error: Exception) -> Response:
         detail = error.detail
         if error.status_code in (HTTPStatus.NOT_FOUND, HTTPStatus.METHOD_NOT_ALLOWED):
             detail = "unknown route; GET /openapi.json lists all routes"
-        return JSONResponse({"error": detail}, error.status_code, error.headers)
+        return _build_error_response(detail, error.status_code, error.headers)
     status = next(status for error_type, status in _STATUS_BY_ERROR.items() if isinstance(error, error_type))
+    return _build_error_response(str(error), status)
+
+
+def _build_error_response(message: str, status: int, headers: Mapping[str, str] | None = None) -> Response:
     # The text may quote input with lone surrogates, which UTF-8 cannot encode.
-    message = str(error).encode(errors="replace").decode()
-    return JSONResponse({"error": message}, status)
+    return JSONResponse({"error": message.encode(errors="replace").decode()}, status, headers)
 
 
 async def _respond_to_failure(_: Request, error: Exception) -> Response:
@@ -186,7 +189,7 @@ async def _respond_to_failure(_: Request, error: Exception) -> Response:
     return JSONResponse({"error": f"the mock failed: {type(error).__name__}"}, status_code=500)
 
 
-async def _parse_arguments(run: Callable[..., object], request: Request) -> dict[str, object]:
+async def _parse_arguments(run: Callable[..., object], request: Request, guard: Guard) -> dict[str, object]:
     """Return the keyword arguments for a route's function, from the path, the query and the body."""
     type_hints = get_type_hints(run)
     # The caller passes ``clusters``, and ``return`` is the hint of the result.
@@ -196,7 +199,9 @@ async def _parse_arguments(run: Callable[..., object], request: Request) -> dict
     texts = {**request.path_params, **_read_query(request, query_names)}
     arguments = {name: _parse_parameter(name, text, type_hints[name]) for name, text in texts.items()}
     if "body" in type_hints:
-        arguments["body"] = await _read_body(request)
+        body = await _read_body(request)
+        guard.check_body(body)
+        arguments["body"] = body
     return arguments
 
 

@@ -3,11 +3,14 @@
 Any web page in a developer's browser can send requests to local ports, and could start clusters that write to disk. So
 the Host header must name this port, which defeats DNS rebinding; cross-origin requests are rejected; and the body must
 be ``application/json``, which no HTML form can send. Remote clients need the token, which replaces the Host check.
+
+Without a token, every account on the machine can use the port. It then takes no option that names a file or a class.
 """
 
 from __future__ import annotations
 
 import hmac
+from collections.abc import Mapping
 from typing import TYPE_CHECKING
 
 from starlette.exceptions import HTTPException
@@ -64,3 +67,13 @@ class Guard:
         must_be_json = request.method != "GET" and (has_body or bool(media_type))
         if must_be_json and media_type != "application/json":
             raise HTTPException(415, "the Content-Type header must be application/json")
+
+    def check_body(self, body: Mapping[str, object]) -> None:
+        """Raise ``HTTPException`` if the body has an option that needs a token, and the port has none."""
+        if self._token is not None or not body:
+            return
+        # Imported late, since the config definitions would delay the start of the port.
+        from mockcontroller.control.file_options import describe_file_options
+
+        if problem := next(describe_file_options(body), None):
+            raise HTTPException(403, f"{problem}, so the control port takes it only with --control-token")

@@ -93,7 +93,10 @@ async def list_clusters(clusters: Clusters) -> list[ClusterShape]:
 
 @_route("POST", "/clusters", status=201)
 async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
-    """Start a cluster. The options are those of mock-controller, named by their Python keywords."""
+    """Start a cluster. The options are those of mock-controller, named by their Python keywords.
+
+    Without --control-token, an option or property that names a file, a directory, a class or a JAAS config gets 403.
+    """
     with name_keywords():
         number = await clusters.start(await plan_of_any(body))
     return cluster_shape(number, clusters[number].cluster)
@@ -190,7 +193,8 @@ class StartBody(TypedDict, total=False):
 
     Any node can get another release. new_log_directory is an empty disk for a real broker, and a new directory id for a
     mock broker, which also takes original_log_directory and free_bytes. Only a real broker can get a new_port, or other
-    server properties, where null removes its own value.
+    server properties, where null removes its own value. Without --control-token, a property that names a file, a class
+    or a JAAS config gets 403.
     """
 
     release: str

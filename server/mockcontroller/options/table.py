@@ -91,6 +91,9 @@ FAULTS = Type(
     items=(str, Mapping),
 )
 PATH = Type("str | PathLike[str]", only=(str, PathLike))
+"""A file or a directory. The control port takes such an option only with ``--control-token``."""
+PROPERTIES = Type("str | Iterable[str]", form="repeated", only=Iterable, items=(str,))
+"""Server properties. The control port takes one that names a file or a class only with ``--control-token``."""
 RELEASE = Type("str", only=(str, float))
 """A release may be a float, because an unquoted 4.2 is a number in TOML, JSON and YAML."""
 SWITCH = Type("bool", form="switch", only=bool)
@@ -194,7 +197,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "a server property of all real brokers, or of the one with that id; may be repeated; a broker's own value "
             "takes precedence; node.id sets their lowest id; a property that only the controller reads logs a "
             "warning; num.partitions and default.replication.factor apply only to automatically created topics",
-            REPEATED, scope=Scope.SERVER, otherwise="none",
+            PROPERTIES, scope=Scope.SERVER, otherwise="none",
         ),
     ),
     "TLS and authentication": (
@@ -209,7 +212,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "override", "NAME=VALUE",
             "override a property of --config; may be repeated; an override without an effect logs a warning",
-            REPEATED, scope=Scope.SERVER, otherwise="none",
+            PROPERTIES, scope=Scope.SERVER, otherwise="none",
         ),
         Option(
             "tls", "auto",
@@ -531,7 +534,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "control_token", "TEXT",
-            "bearer token of the control port; required unless it is on loopback",
+            "bearer token of the control port; required unless the port is on loopback; without it, the port takes no "
+            "option or property that names a file, a directory, a class or a JAAS config",
             scope=Scope.PROCESS, otherwise="none",
         ),
         Option(

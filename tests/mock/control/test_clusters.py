@@ -197,9 +197,9 @@ def test_invalid_option_is_reported_by_its_keyword(
     assert port.request("POST", "/clusters", options) == (400, {"error": error})
 
 
-def test_directory_in_use_is_a_conflict(port: ControlPortClient, tmp_path: Path) -> None:
-    port.start_cluster(data_dir=str(tmp_path))
-    status, body = port.request("POST", "/clusters", {"data_dir": str(tmp_path)})
+def test_directory_in_use_is_a_conflict(token_port: ControlPortClient, tmp_path: Path) -> None:
+    token_port.start_cluster(data_dir=str(tmp_path))
+    status, body = token_port.request("POST", "/clusters", {"data_dir": str(tmp_path)})
     assert status == 409
     assert str(tmp_path) in body["error"]
 

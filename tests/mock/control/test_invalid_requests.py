@@ -90,21 +90,21 @@ def test_internal_value_error_is_logged_and_gets_status_500(monkeypatch, caplog)
     ],
     ids=lambda value: next(iter(value)) if isinstance(value, dict) else "",
 )
-def test_invalid_option_gets_status_400_and_its_reason(port: ControlPortClient, options, error) -> None:
-    response = port.request("POST", "/clusters", options)
+def test_invalid_option_gets_status_400_and_its_reason(token_port: ControlPortClient, options, error) -> None:
+    response = token_port.request("POST", "/clusters", options)
     assert response.status == 400
     assert error in response.body["error"]
 
 
 @pytest.mark.parametrize("name", OPTIONS)
-def test_no_value_of_an_option_is_an_internal_error(port: ControlPortClient, name, tmp_path, monkeypatch) -> None:
+def test_no_value_of_an_option_is_an_internal_error(token_port: ControlPortClient, name, tmp_path, monkeypatch) -> None:
     # A text may name a directory that the mock creates.
     monkeypatch.chdir(tmp_path)
     for value in ODD_VALUES:
-        status, body = port.request("POST", "/clusters", {name: value})
+        status, body = token_port.request("POST", "/clusters", {name: value})
         assert status in (201, 400, 409), ascii(value)
         if status == 201:
-            port.request("DELETE", f"/clusters/{body['id']}")
+            token_port.request("DELETE", f"/clusters/{body['id']}")
 
 
 def iter_odd_requests(operation, number):
@@ -133,3 +133,9 @@ def test_no_parameter_of_a_route_is_an_internal_error(operation) -> None:
         number = port.start_cluster(nodes="1=4.4,2=4.4,3=4.4", killed="2", broker_listen="127.0.0.1:0")["id"]
         for path, body in iter_odd_requests(operation, number):
             assert port.request(operation.method, path, body).status < 500, ascii((path, body))
+
+
+@pytest.mark.parametrize("name", ["config", "scenario", "config_constraints", "override", "properties"])
+def test_no_value_is_an_internal_error_of_the_check_for_files(port: ControlPortClient, name: str) -> None:
+    for value in ODD_VALUES:
+        assert port.request("POST", "/clusters/99999/fork", {name: value}).status in (403, 404), ascii(value)

@@ -6,14 +6,14 @@ from tests.support.mocks.blocking_client import Client
 from tests.support.mocks.control_port import control_port
 
 
-def test_a_large_state_is_complete_and_can_be_filtered(port, tmp_path):
+def test_a_large_state_is_complete_and_can_be_filtered(token_port, tmp_path):
     directory = write_cluster(tmp_path, partitions=3000)
-    cluster = port.start_cluster(from_=str(directory))
+    cluster = token_port.start_cluster(from_=str(directory))
     path = f"/clusters/{cluster['id']}/state"
-    metadata = port.request("GET", path).body["metadata"]
+    metadata = token_port.request("GET", path).body["metadata"]
     assert len(metadata["PartitionRecord"]) == 3000
     for name, records in metadata.items():
-        assert port.request("GET", f"{path}?types={name}").body["metadata"] == {name: records}
+        assert token_port.request("GET", f"{path}?types={name}").body["metadata"] == {name: records}
 
 
 def test_record_listing_can_start_at_any_offset_even_within_a_batch(port):

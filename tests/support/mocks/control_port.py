@@ -24,14 +24,17 @@ class HttpResponse(NamedTuple):
 
 
 class ControlPortClient(NamedTuple):
-    """A client of the control port at ``url``."""
+    """A client of the control port at ``url``. It sends the ``token``, if it has one."""
 
     url: str
+    token: str | None = None
 
     def request(self, method: str, path: str, body: object = None, **headers: str) -> HttpResponse:
         """Send a request. A body other than bytes is encoded as JSON. In header names, ``_`` stands for ``-``."""
         data = body if body is None or isinstance(body, bytes) else json.dumps(body).encode()
         request_headers = {"Content-Type": "application/json"} if data is not None else {}
+        if self.token is not None:
+            request_headers["Authorization"] = f"Bearer {self.token}"
         request_headers |= {name.replace("_", "-"): value for name, value in headers.items()}
         request = urllib.request.Request(self.url + path, data, request_headers, method=method)
         try:
@@ -64,3 +67,11 @@ def control_port(token: str | None = None, **options) -> Iterator[ControlPortCli
 
     with run_in_thread(start) as port:
         yield port
+
+
+@contextmanager
+def control_port_with_token(**options) -> Iterator[ControlPortClient]:
+    """Run a control port that takes files too, and yield a client that sends its token."""
+    token = "open sesame"
+    with control_port(token, **options) as port:
+        yield port._replace(token=token)

@@ -11,7 +11,7 @@ from mockcontroller.options.node_settings import Settings
 from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES, format_property_value
 
 OPTION = "--real-broker-property"
-_BROKER_ID_PREFIX = re.compile(r"([0-9]{1,10})\s*:\s*")
+BROKER_ID_PREFIX = re.compile(r"^([0-9]{1,10})\s*:\s*")
 
 
 class UserProperties(NamedTuple):
@@ -30,7 +30,7 @@ def parse_property_option(entries: str | Iterable[str]) -> UserProperties:
     for entry in entries:
         key, equals, value = (part.strip() for part in entry.partition("="))
         # Only a number is an id, since the name of a plugin's property may have a colon too.
-        prefix = _BROKER_ID_PREFIX.match(key)
+        prefix = BROKER_ID_PREFIX.match(key)
         name = key if prefix is None else key[prefix.end() :]
         if not name or not equals:
             raise OptionError(f"{OPTION}: expected NAME=VALUE or ID:NAME=VALUE")
