@@ -62,18 +62,18 @@ class Resource:
 
 
 class _RedactedRepr:
-    """A mixin for the config dataclasses, whose repr hides the value of a sensitive or unknown config."""
+    """A mixin for the config dataclasses, whose repr hides a value that may be secret."""
 
     __slots__ = ()
 
     def __repr__(self) -> str:
-        from kafkaproto.schema.secrets import HIDDEN, is_open
+        from kafkaproto.schema.secrets import HIDDEN, has_url_password, is_open
 
         # Every subclass is a dataclass, which the type checker can't know.
         values = {field.name: getattr(self, field.name) for field in fields(self)}  # type: ignore[arg-type]
         if values["value"] is not None:
             may_be_secret = values.get("is_sensitive") or not is_open(values["name"])
-            if may_be_secret:
+            if may_be_secret or has_url_password(values["value"]):
                 values["value"] = HIDDEN
 
         arguments = ", ".join(f"{name}={value!r}" for name, value in values.items())

@@ -10,6 +10,7 @@ the newest files. On macOS, it may lose the last synced data, which the drive ma
 from __future__ import annotations
 
 import os
+import stat
 import sys
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
@@ -26,6 +27,23 @@ def open_private(path: Path | str, flags: int) -> int:
     This function can be passed to ``open`` as its ``opener``.
     """
     return os.open(path, flags | getattr(os, "O_BINARY", 0), 0o600)
+
+
+def overwrite_private(path: Path | str, flags: int) -> int:
+    """Do the same as `open_private` for the mode ``w``, and also make an existing file accessible only to its owner.
+
+    A file whose permissions cannot be changed keeps its content. A pipe or a device keeps its permissions.
+    """
+    descriptor = open_private(path, flags & ~os.O_TRUNC)
+    try:
+        if stat.S_ISREG(os.fstat(descriptor).st_mode):
+            if sys.platform != "win32":
+                os.fchmod(descriptor, 0o600)
+            os.ftruncate(descriptor, 0)
+    except BaseException:
+        os.close(descriptor)
+        raise
+    return descriptor
 
 
 @contextmanager

@@ -3,6 +3,7 @@
 These are secrets:
 
 * the values of configs that are sensitive, or that Kafka's config definitions don't list
+* the value of any other config that is a URL with a password
 * credentials and tokens
 * bytes that hold other messages, which may contain secrets
 
@@ -15,6 +16,7 @@ a config's value if either brokers or topics have a non-sensitive config of that
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 from uuid import UUID
@@ -29,6 +31,15 @@ HIDDEN_KEY: Final = HIDDEN.encode() * 4
 
 The value is long enough for a salt, so that a client is rejected as for a wrong password.
 """
+_URL_PASSWORD_SIGN = re.compile(r"@|(password|secret)=", re.IGNORECASE)
+
+
+def has_url_password(value: object) -> bool:
+    """Return whether the value has a URL that may hold a password, before its host or as a parameter.
+
+    The URL is not parsed, since people put any character into a password without escaping it.
+    """
+    return isinstance(value, str) and _URL_PASSWORD_SIGN.search(value.partition("://")[2]) is not None
 
 
 def is_open(name: object, resource_type: object = None) -> bool:
@@ -85,7 +96,7 @@ class Secret(NamedTuple):
 
         ``find`` returns the value of a field from the nearest struct that has it, or ``None`` if no struct has it.
         """
-        return not self.may_show(*map(find, self.told_by))
+        return not self.may_show(*map(find, self.told_by)) or has_url_password(find(self.field))
 
 
 def _is_open_broker_config(name: object) -> bool:

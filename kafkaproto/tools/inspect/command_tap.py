@@ -16,7 +16,7 @@ from kafkaproto.captures.conversations import Exchange
 from kafkaproto.captures.formatter import ExchangeFormatter
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.records.files import open_private
+from kafkaproto.records.files import overwrite_private
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.connection_options import add_connection_options
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, exchange_line, exchange_object
@@ -44,7 +44,9 @@ def add_tap(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--listen", required=True, metavar="HOST:PORT", help="where clients connect to; port 0: any")
     parser.add_argument("--to", required=True, metavar="HOST:PORT", help="a broker or controller of the cluster")
     add_connection_options(parser)
-    parser.add_argument("--save", type=Path, metavar="FILE.pcap", help="save all traffic as a capture")
+    parser.add_argument(
+        "--save", type=Path, metavar="FILE.pcap", help="save all traffic as a capture, which only its owner can read"
+    )
     add_format(parser, json_is="an object per line, with the complete messages")
     add_show_secrets(parser)
     parser.set_defaults(command=_run_tap)
@@ -74,7 +76,7 @@ def _open_capture_file(path: Path | None) -> AbstractContextManager[BinaryIO | N
     if path is None:
         return nullcontext()
     try:
-        return open(path, "wb", opener=open_private)
+        return open(path, "wb", opener=overwrite_private)
     except OSError as error:
         raise InputError(f"{path}: {error.strerror}") from None
 

@@ -15,7 +15,7 @@ def add_show_secrets(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         _OPTION,
         action="store_true",
-        help="show [hidden] values: sensitive or unknown configs, "
+        help="show [hidden] values: sensitive or unknown configs, URLs with passwords, "
         "credentials and tokens, and bytes that may contain them",
     )
 

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import gc
 import io
+import os
+import socket
+import stat
 from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager
 
@@ -194,6 +197,39 @@ async def test_unreachable_node_is_reported(nursery: trio.Nursery) -> None:
 )
 def test_invalid_argument_reports_reason(capsys: Capture, code: int, arguments: list[str], text: str) -> None:
     assert text in run_failing(capsys, code, "tap", *arguments)
+
+
+def save_without_traffic(capsys: Capture, path) -> None:
+    """Run a tap that begins its capture, and then fails because its address is in use."""
+    with socket.create_server((HOST, 0)) as server:
+        address = f"{HOST}:{server.getsockname()[1]}"
+        error = run_failing(capsys, FAILURE, "tap", "--listen", address, "--to", address, "--save", str(path))
+    assert error.startswith("--listen ")
+
+
+@pytest.mark.parametrize("exists", [False, True])
+def test_only_its_owner_can_read_a_capture(capsys: Capture, tmp_path, exists: bool) -> None:
+    path = tmp_path / "tap.pcap"
+    if exists:
+        path.write_bytes(b"older capture" * 100)
+        path.chmod(0o644)
+
+    save_without_traffic(capsys, path)
+
+    assert stat.S_IMODE(path.stat().st_mode) == 0o600
+    assert b"older" not in path.read_bytes()
+
+
+def test_capture_can_go_to_a_pipe_which_keeps_its_mode(capsys: Capture, tmp_path) -> None:
+    path = tmp_path / "wireshark"
+    os.mkfifo(path)
+    path.chmod(0o640)
+
+    with os.fdopen(os.open(path, os.O_RDONLY | os.O_NONBLOCK), "rb") as reader:
+        save_without_traffic(capsys, path)
+        assert reader.read()
+
+    assert stat.S_IMODE(path.stat().st_mode) == 0o640
 
 
 def list_live_conversations():
