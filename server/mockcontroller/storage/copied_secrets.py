@@ -15,7 +15,7 @@ from kafkaproto.config.builtin import definitions
 from kafkaproto.kraft.metadata.keyed_records import DelegationTokens
 from kafkaproto.protocol.releases import REGISTERING_RELEASES
 from kafkaproto.schema.config_facts import PARTS
-from kafkaproto.schema.secrets import HIDDEN, HIDDEN_KEY, is_open
+from kafkaproto.schema.secrets import HIDDEN, HIDDEN_KEY, has_url_password, is_open
 from mockcontroller.decisions.configs.throttle_rates import THROTTLE_RATES
 
 if TYPE_CHECKING:
@@ -28,12 +28,24 @@ logger = logging.getLogger("mockcontroller.storage")
 def replace_secrets(image: Image, *, keeps_scram_keys: bool) -> None:
     """Replace the values of secret configs, the ids of delegation tokens, and the SCRAM keys unless they are kept."""
     is_public = cache(_is_public)
-    image.configs.edit_values(lambda resource_type, name, value: value if is_public(resource_type, name) else HIDDEN)
+
+    def keeps(resource_type: int, name: str, value: str | None) -> bool:
+        return is_public(resource_type, name) and not has_url_password(value)
+
+    image.configs.edit_values(lambda resource_type, name, value: value if keeps(resource_type, name, value) else HIDDEN)
     # A broker registers a secret config without a value.
-    image.brokers.edit_static_configs(lambda name, value: value if is_public(ConfigResourceType.BROKER, name) else None)
+    image.brokers.edit_static_configs(
+        lambda name, value: value if keeps(ConfigResourceType.BROKER, name, value) else None
+    )
     _replace_tokens(image)
     if not keeps_scram_keys:
         _replace_scram_keys(image)
+
+
+def has_scram_keys(image: Image) -> bool:
+    """Return whether some SCRAM credential has keys that have not been replaced."""
+    credentials = cast("list[UserScramCredentialRecord]", list(image.credentials.values()))
+    return any(credential.stored_key != HIDDEN_KEY for credential in credentials)
 
 
 def _is_public(resource_type: int, name: str) -> bool:

@@ -24,8 +24,8 @@ from kafkaproto.records.files import sync_directory
 from kafkaproto.sets import SchemaSet
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import flag
-from mockcontroller.storage.copied_secrets import replace_secrets
-from mockcontroller.storage.data_directory import UNFINISHED_COPY
+from mockcontroller.storage.copied_secrets import has_scram_keys, replace_secrets
+from mockcontroller.storage.data_directory import KEPT_SCRAM_KEYS, UNFINISHED_COPY
 from mockcontroller.storage.effective_options import FIRST_START_OPTIONS, EffectiveOptions
 from mockcontroller.storage.options import StorageOptions
 from mockcontroller.storage.store import Store
@@ -172,6 +172,11 @@ def _write_copy(
         for leftover in (target / METADATA_PARTITION).glob("*"):
             leftover.unlink()
     marker.touch(mode=0o600)
+    if has_scram_keys(load_result.image):
+        (target / KEPT_SCRAM_KEYS).touch(mode=0o600)
+    else:
+        # An unfinished copy may have left the file.
+        (target / KEPT_SCRAM_KEYS).unlink(missing_ok=True)
 
     partition = create_partition(target)
     write_snapshot(

@@ -18,6 +18,8 @@ from mockcontroller.storage.lock import LOCK_FILE, DirectoryLock
 
 UNFINISHED_COPY = "copy-unfinished"
 """The name of the marker file that exists while a copy is being written."""
+KEPT_SCRAM_KEYS = "copy-has-scram-keys"
+"""The name of the marker file of a copy that has the SCRAM keys of its source."""
 
 _ALLOWED_ENTRIES = frozenset(
     {LOCK_FILE, f"{META_PROPERTIES_FILE}{UNFINISHED}", BOOTSTRAP_SNAPSHOT, METADATA_PARTITION, "lost+found"}

@@ -21,6 +21,7 @@ from kafkaproto.records.state_files import PARTITION_METADATA_FILE, MetaProperti
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.options.table import flag
 from mockcontroller.state.raft import Raft
+from mockcontroller.storage.data_directory import KEPT_SCRAM_KEYS
 from mockcontroller.storage.disk_log import DiskLog
 from mockcontroller.storage.effective_options import EffectiveOptions
 from mockcontroller.storage.recovery import align, remove_leftovers
@@ -39,6 +40,12 @@ logger = logging.getLogger("mockcontroller.storage")
 def open_data_directory(builder: StoreBuilder, path: Path) -> Store:
     """Lock a data directory, and return the store for its log."""
     builder.acquire_lock(path, copying=False)
+    if (path / KEPT_SCRAM_KEYS).exists() and not builder.options.keeps_scram_keys:
+        raise DirectoryError(
+            path,
+            "has the SCRAM keys of a copied cluster, which any client could fetch: require SASL or a client "
+            "certificate on every listener, or copy it with --from, which then replaces the keys",
+        )
     directory = MetadataDirectory.of(path)
     _adopt_ids(builder, directory)
     if directory.holds_records:

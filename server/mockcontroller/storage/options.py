@@ -31,4 +31,4 @@ class StorageOptions:
     client: ClientConfig | None = None
     """The settings for connections to ``controllers``."""
     keeps_scram_keys: bool = False
-    """Whether a copy keeps its SCRAM keys, which is safe only if every listener authenticates its clients."""
+    """Whether a copy may have its source's SCRAM keys, which is safe only if every listener authenticates."""

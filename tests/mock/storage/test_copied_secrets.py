@@ -8,6 +8,7 @@ from kafkaproto.client import ClientConfig
 from kafkaproto.client.remote_log import read_cluster
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
+from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages import ConfigRecord, DelegationTokenRecord, UserScramCredentialRecord
@@ -16,6 +17,7 @@ from kafkaproto.schema.secrets import HIDDEN
 from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller import running, running_cluster
 from mockcontroller.security.oauth_tokens import HANDLER, UNSECURED
+from mockcontroller.storage.data_directory import KEPT_SCRAM_KEYS, UNFINISHED_COPY
 from tests.mock.storage.broker_sample import BROKER, COPIED_HOST
 from tests.support.commands.in_process import run
 from tests.support.kraft.metadata_directories import write_cluster_directory
@@ -23,7 +25,11 @@ from tests.support.kraft.metadata_directories import write_cluster_directory
 MARKER = "m4rker"
 OWNER = Resource(ConfigResourceType.BROKER, str(BROKER.broker_id))
 PASSWORD = "listener.name.ext.ssl.keystore.password"
-SECRETS = {PASSWORD: MARKER, "plugin.limit": f"{MARKER}7"}
+SECRETS = {
+    PASSWORD: MARKER,
+    "plugin.limit": f"{MARKER}7",
+    "sasl.oauthbearer.token.endpoint.url": f"https://kafka:{MARKER}@login.example/token",
+}
 PUBLIC = {
     "log.retention.ms": "5000",
     "leader.replication.throttled.rate": "1000",
@@ -107,6 +113,55 @@ def test_scram_keys_are_kept_only_if_every_listener_authenticates(source, tmp_pa
     image = load(MetadataDirectory.find(tmp_path / "copy")).image
     (credential,) = image.credentials.values()
     assert (credential.stored_key == KEYS.stored_key, image.configs[OWNER][PASSWORD]) == (keeps_keys, HIDDEN)
+    assert (tmp_path / "copy" / KEPT_SCRAM_KEYS).exists() is keeps_keys
+
+
+@pytest.fixture
+def copy_with_keys(source, tmp_path):
+    with running(from_=source, data_dir=tmp_path / "copy", override=secure(ALL_SASL, SCRAM)):
+        return tmp_path / "copy"
+
+
+@pytest.mark.parametrize(
+    "options",
+    [{}, {"tls": "auto"}, {"override": secure("CONTROLLER:SASL_PLAINTEXT,CLIENT:PLAINTEXT", SCRAM)}],
+    ids=["no security", "TLS alone", "one open listener"],
+)
+def test_copy_with_keys_starts_again_only_with_authentication(copy_with_keys, options):
+    before = read_files(copy_with_keys / "__cluster_metadata-0")
+    with pytest.raises(DirectoryError, match="has the SCRAM keys"), running(data_dir=copy_with_keys, **options):
+        pass
+    assert read_files(copy_with_keys / "__cluster_metadata-0") == before
+
+    with running(data_dir=copy_with_keys, override=secure(ALL_SASL, SCRAM)):
+        assert (copy_with_keys / KEPT_SCRAM_KEYS).exists()
+
+
+def test_open_copy_of_a_copy_with_keys_has_none(copy_with_keys):
+    with running(from_=copy_with_keys) as copy:
+        check_replaced(read_cluster(copy.bootstrap).loaded.image)
+
+
+def test_directory_without_the_marker_starts_without_authentication(copy_with_keys):
+    (copy_with_keys / KEPT_SCRAM_KEYS).unlink()
+    with running(data_dir=copy_with_keys) as mock:
+        (credential,) = read_cluster(mock.bootstrap).loaded.image.credentials.values()
+    assert credential.stored_key == KEYS.stored_key
+
+
+def test_secured_copy_without_keys_starts_again_without_authentication(copy_directory, tmp_path):
+    with running(from_=copy_directory, data_dir=tmp_path / "second", override=secure(ALL_SASL, SCRAM)):
+        pass
+    with running(data_dir=tmp_path / "second") as mock:
+        check_replaced(read_cluster(mock.bootstrap).loaded.image)
+
+
+def test_unfinished_copy_loses_its_marker_with_its_keys(source, copy_with_keys):
+    (copy_with_keys / UNFINISHED_COPY).touch()
+    with running(from_=source, data_dir=copy_with_keys):
+        pass
+    assert KEYS.stored_key not in read_files(copy_with_keys)
+    assert not (copy_with_keys / KEPT_SCRAM_KEYS).exists()
 
 
 def test_user_of_the_cluster_can_authenticate_at_a_secured_copy(source):
