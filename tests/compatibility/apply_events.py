@@ -43,11 +43,11 @@ def index_events(events):
     """Return the first event of each kind, since a run may gain events and its waits depend on timing."""
     by_kind = {}
     for event in events:
-        # Here this key holds the arguments of the operator's own COMMAND, which do not grow.
+        # Here this key holds the program of the operator's own COMMAND, whose path depends on the machine.
         command = event.pop("command", None)
         stable = parse_report(json.dumps(event), UNSTABLE_KEYS | EVENT_PROSE)
         if command is not None:
-            stable["command"] = command[-3:]
+            stable["command"] = ["python" if word == sys.executable else word for word in command]
         by_kind.setdefault(event["event"], stable)
     return by_kind
 

@@ -1,4 +1,4 @@
-"""An option of ``apply`` never goes to COMMAND unnoticed, and each ending prints whole commands."""
+"""An option of ``apply`` never goes to COMMAND unnoticed, and each ending prints commands with all options."""
 
 import json
 import shlex
@@ -34,12 +34,13 @@ def list_commands(go_on):
     return [line for line in go_on.splitlines() if line.startswith("kafka-upgrade")]
 
 
-@pytest.mark.parametrize("command", ["echo", "echo '{node_id}' x"])
+@pytest.mark.parametrize("arguments", ["", " '{node_id}' x"])
 @pytest.mark.parametrize("option", ["--dry-run", "--max-nodes 1", "--max-nodes=1", "--max-time 2h", "--max-time=1h30m"])
-def test_restraining_option_after_the_dashes_is_rejected_with_both_corrections(run, command, option):
+def test_restraining_option_after_the_dashes_is_rejected_with_both_corrections(run, arguments, option):
+    command = f"echo{arguments}"
     (ending,) = run(f"{APPLY} --yes -- {command} {option}")
 
-    for_apply, for_command = list_commands(ending["goOn"])
+    for_apply, for_command = list_commands(ending["goOn"].replace(" YOUR_ARGUMENTS", arguments))
     assert (ending["event"], for_apply) == ("refused", f"{APPLY} --yes {option} -- {command}")
     wrapped = for_command.partition(" -- ")[2]
     assert subprocess.check_output(shlex.split(wrapped), text=True).split() == shlex.split(f"{command} {option}")[1:]
@@ -87,10 +88,10 @@ def test_endings_print_the_command_after_a_repair_and_then_the_one_that_accepts(
     held = cluster.apply(accept=failed.fields["accept"])
 
     assert list_commands(failed.fields["goOn"]) == [
-        f"{APPLY} -- restart 'a b'",
-        f"{APPLY} --accept change=num.io.threads -- restart 'a b'",
+        f"{APPLY} -- restart YOUR_ARGUMENTS",
+        f"{APPLY} --accept change=num.io.threads -- restart YOUR_ARGUMENTS",
     ]
-    assert list_commands(held.fields["goOn"]) == [f"{APPLY} --finalize -- restart 'a b'"]
+    assert list_commands(held.fields["goOn"]) == [f"{APPLY} --finalize -- restart YOUR_ARGUMENTS"]
 
 
 @pytest.mark.parametrize(

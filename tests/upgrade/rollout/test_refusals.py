@@ -147,16 +147,16 @@ def test_a_declined_plan_leaves_no_trace(cluster):
     assert_refused(cluster, cluster.apply(confirm=lambda _: False), "not approved")
 
 
-def test_a_dry_run_expands_each_command_and_changes_nothing(cluster):
+def test_a_dry_run_shows_the_values_of_each_command_and_changes_nothing(cluster):
     cluster.facts = COMBINED
-    command = ["echo", "{node_id}@{host}", "{roles}", "{release}", "${host}", "{print}", "{}"]
+    command = ["echo", "{node_id}@{host}", "{roles}", "{release}"]
 
     result = cluster.apply(command=command, dry_run=True, hosts={3: "{release}"})
 
     assert (result.kind, result.exit_code) == ("ready", 0)
-    assert [event.fields["command"] for event in cluster.list_events("would-restart")] == [
-        ["echo", target, "broker,controller", "4.2.2", "${host}", "{print}", "{}"]
-        for target in ("2@c2", "3@{release}", "1@c1")
+    assert [event.fields["placeholders"] for event in cluster.list_events("would-restart")] == [
+        {"node_id": node_id, "host": host, "roles": "broker,controller", "release": "4.2.2"}
+        for node_id, host in (("2", "c2"), ("3", "{release}"), ("1", "c1"))
     ]
     assert list(cluster.state_file.parent.iterdir()) == []
 

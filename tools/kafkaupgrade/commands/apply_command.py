@@ -66,7 +66,8 @@ def _add_cluster_options(group: argparse._ActionsContainer) -> None:
 def _add_approval_options(group: argparse._ActionsContainer) -> None:
     flags = {
         "--yes": "approve the plan without asking",
-        "--dry-run": "print each COMMAND, change nothing, and exit with 0 only if a run could begin",
+        "--dry-run": "print the values that COMMAND would get for each node, change nothing, and exit with 0 only if "
+        "a run could begin",
         "--finalize": "finalize the features, or take another step after which you cannot roll back; after a restart, "
         "apply still holds once before such a step, so that you can watch the cluster first",
         "--replan": "approve the present plan in place of the one in the state file",

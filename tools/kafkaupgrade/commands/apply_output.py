@@ -101,7 +101,9 @@ class EventPrinter:
         elif event.kind is EventKind.WOULD_RESTART:
             if self._previous_kind is not event.kind:
                 yield "\nCOMMAND"
-            yield f"  node {event.node_id}: {visible(shlex.join(event.fields['command']))}"
+            values = [f"{{{name}}}={value}" for name, value in event.fields["placeholders"].items()]
+            suffix = f", with {' '.join(values)}" if values else ""
+            yield f"  node {event.node_id}: {visible(shlex.join(event.fields['command']) + suffix)}"
         elif event.exit_code is not None:
             yield ""
             yield from document.wrap_paragraph(f"{capitalize(event.kind)}: {event.message}", width)

@@ -1,4 +1,7 @@
-"""The operator's command line, from which an ending derives the next ones."""
+"""The operator's command line, from which an ending derives the next ones.
+
+COMMAND and the check of ``--verify`` may have a token among their arguments, so a printed line has only their programs.
+"""
 
 from __future__ import annotations
 
@@ -7,6 +10,9 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, replace
 
 ACCEPT = "--accept"
+OMITTED_ARGUMENTS = "YOUR_ARGUMENTS"
+"""Stands for the arguments of a program. A run rejects it, so that no pasted line runs the program without them."""
+_VERIFY = "--verify"
 
 
 @dataclass(frozen=True)
@@ -19,10 +25,21 @@ class CommandLine:
     known_options: Collection[str] = ()
     """The long options that ``apply`` has."""
 
-    def format(self, options: Sequence[str] = ()) -> str:
-        """Return the line for a shell. The further options precede ``--``, since COMMAND would get them otherwise."""
-        command = ["--", *self.command] if self.command else []
-        return shlex.join([*self.arguments, *options, *command])
+    def format(self, options: Sequence[str] = (), wrapper: Sequence[str] = ()) -> str:
+        """Return the line for a shell. The further options precede ``--``, since COMMAND would get them otherwise.
+
+        ``wrapper`` is a command that precedes COMMAND, and runs it.
+        """
+        arguments: list[str] = []
+        for argument in self.arguments:
+            prefix = "" if arguments[-1:] == [_VERIFY] else f"{_VERIFY}="
+            if argument.startswith(prefix):
+                check = shlex.split(argument.removeprefix(prefix))
+                arguments.append(prefix + shlex.join(_omit_arguments(check)))
+            else:
+                arguments.append(argument)
+        command = ["--", *wrapper, *_omit_arguments(self.command)] if self.command else []
+        return shlex.join([*arguments, *options, *command])
 
     def drop_flag(self, flag: str) -> CommandLine:
         """Return the line without this option, which has no value."""
@@ -41,3 +58,7 @@ class CommandLine:
             elif is_separate:
                 arguments.pop()
         return replace(self, arguments=arguments)
+
+
+def _omit_arguments(command: Sequence[str]) -> Sequence[str]:
+    return [command[0], OMITTED_ARGUMENTS] if len(command) > 1 else command

@@ -1,4 +1,4 @@
-"""Words the ways to go on after an ending. Each command is printed whole, so that nobody has to place an option."""
+"""Words the ways to go on after an ending. Each command has all its options, so that nobody has to place one."""
 
 from __future__ import annotations
 

@@ -232,7 +232,7 @@ def _build(
     go_back: list[Item] = []
     if has_begun and can_go_back:
         rollback = plan_rollback(context)
-        script = rollback_script.format_script(context, rollback) if rollback.nodes else None
+        script = rollback_script.format_script(context, rollback, is_private=False) if rollback.nodes else None
         go_back = _offer_rollback(context, rollback, script)
 
     reasons = list(map(Item, seen[:_MAX_PRINTED_REASONS]))
@@ -298,7 +298,10 @@ def _describe_imbalance(imbalance: Imbalance | Unknown | None, state: State) -> 
 
 
 def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None) -> list[Item]:
-    """Save the script, or delete one that no longer applies, and return the instructions."""
+    """Save the script, or delete one that no longer applies, and return the instructions.
+
+    ``script`` is the form that may be printed.
+    """
     if script is None:
         rollback_script.delete_script(context)
         if rollback.obstacle is not None:
@@ -312,7 +315,7 @@ def _offer_rollback(context: RunContext, rollback: Rollback, script: str | None)
 
     items = warn_of_election(context.state)
     try:
-        rollback_script.save_script(context, script)
+        rollback_script.save_script(context, rollback)
     except OSError as error:
         text = f"{rollback_script.name_script(context)} cannot be written: {error.strerror}. Save this as that file:"
         items.append(Item(text, script.splitlines()))

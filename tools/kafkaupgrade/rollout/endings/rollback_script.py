@@ -1,7 +1,7 @@
 """Writes a rollback as one POSIX shell script, which restarts each node with the operator's COMMAND between its gates.
 
 Kafka shows no patch versions, so the script takes them as arguments. Every other value is quoted, since hosts and
-configs come from the cluster.
+configs come from the cluster. The arguments of COMMAND may be secret, so only the file has them, which is private.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ import glob
 import json
 import re
 import shlex
+import stat
 import sys
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
@@ -23,7 +24,7 @@ from kafkaupgrade.facts.gate_terms import DEFAULT_WAIT_S, NO_KEEP_RECORDS, ONLY_
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.rollback import NodeRollback, Rollback, plan_rollback
-from kafkaupgrade.rollout.processes.command_template import NodeRestart
+from kafkaupgrade.rollout.processes.command_template import CommandTemplate, NodeRestart
 from kafkaupgrade.rollout.processes.locks import SCRIPT_SCOPE, name_command_lock, name_run_lock
 from kafkaupgrade.rollout.processes.restarters import CommandRestarter
 from kafkaupgrade.rollout.state.records import ChangedNode
@@ -175,14 +176,17 @@ def update_script(context: RunContext) -> None:
     if rollback.nodes:
         # The ending reports a file that cannot be written.
         with suppress(OSError):
-            save_script(context, format_script(context, rollback))
+            save_script(context, rollback)
 
 
-def save_script(context: RunContext, script: str) -> None:
+def save_script(context: RunContext, rollback: Rollback) -> None:
     """Write the script, unless an earlier one has the COMMAND that this run lacks. Raises ``OSError``."""
     path = name_script(context)
     if context.restarter is not None or not path.exists():
+        script = format_script(context, rollback, is_private=True)
         write_atomically(path, script.encode(errors="surrogateescape"))
+    else:
+        path.chmod(path.stat().st_mode & stat.S_IRWXU)
 
 
 def format_usage(context: RunContext, rollback: Rollback) -> str:
@@ -221,8 +225,14 @@ def list_manual_work(rollback: Rollback) -> list[str]:
     return [f"On {format_all_nodes(node_ids)}, {work}." for work, node_ids in ids_by_work.items()]
 
 
-def format_script(context: RunContext, rollback: Rollback) -> str:
-    """Return the script for a rollback that has nodes."""
+def format_script(context: RunContext, rollback: Rollback, *, is_private: bool) -> str:
+    """Return the script for a rollback that has nodes.
+
+    Only a private script has a COMMAND with arguments. Any other asks the operator to restart each node.
+    """
+    template = context.restarter.template if isinstance(context.restarter, CommandRestarter) else None
+    if template is not None and template.has_arguments and not is_private:
+        template = None
     node_ids = [node.change.node_id for node in rollback.nodes]
     releases = list_old_releases(rollback)
     usage = format_usage(context, rollback)
@@ -231,7 +241,7 @@ def format_script(context: RunContext, rollback: Rollback) -> str:
     lines += ["", *_format_level_check(rollback)]
     for node in rollback.nodes:
         number = 0 if node.change.release is None else releases.index(_get_old_release(node.change)) + 1
-        lines += ["", *_iter_functions(context, node, version_variable=f"version_{number}")]
+        lines += ["", *_iter_functions(context, node, template, version_variable=f"version_{number}")]
     files = shlex.join([str(context.state_file), str(name_script(context))])
     ids = list(map(str, node_ids))
     last_check = "" if rollback.last_health is None else f"keep_records {rollback.last_health}"
@@ -282,13 +292,15 @@ def _format_level_check(rollback: Rollback) -> list[str]:
     return _format_function("check_levels", lines or [":"])
 
 
-def _iter_functions(context: RunContext, node: NodeRollback, version_variable: str) -> Iterator[str]:
+def _iter_functions(
+    context: RunContext, node: NodeRollback, template: CommandTemplate | None, version_variable: str
+) -> Iterator[str]:
     change, restart = node
     node_id = change.node_id
     guard = "keep_records " if node.may_be_broker else ""
     yield from _format_function(f"ok_to_stop_{node_id}", [f"{guard}{restart.ok_to_stop}"])
     request = _build_request(context, change, restart)
-    yield from _format_function(f"restart_{node_id}", _list_restart_lines(context, request, version_variable))
+    yield from _format_function(f"restart_{node_id}", _list_restart_lines(template, request, version_variable))
 
     # COMMAND may return before the old process has ended, and that would pass a single check.
     checks = [f"{restart.health} --stable-for {max(context.options.stable_for_s, WATCH_S):g}"]
@@ -320,16 +332,15 @@ def _build_request(context: RunContext, change: ChangedNode, restart: Restart) -
     return build_request(context, planned, roles)
 
 
-def _list_restart_lines(context: RunContext, request: NodeRestart, version_variable: str) -> list[str]:
+def _list_restart_lines(template: CommandTemplate | None, request: NodeRestart, version_variable: str) -> list[str]:
     def quote(text: str) -> str:
         parts = [shlex.quote(part) if part else "" for part in text.split(_VERSION_MARK)]
         return f'"${version_variable}"'.join(parts) or "''"
 
-    restarter = context.restarter
-    if isinstance(restarter, CommandRestarter) and restarter.template.can_expand(request):
+    if template is not None and template.can_expand(request):
         stdin = json.dumps(request.as_json()).replace(json.dumps(_VERSION_MARK), f'"{_VERSION_MARK}"')
         # Through exec, the first word is a program, as it is for a run, and never an assignment or a builtin.
-        command = " ".join(map(quote, restarter.template.expand(request)))
+        command = " ".join(map(quote, template.expand(request)))
         return [f"printf '%s\\n' {quote(stdin)} |", f"    sh -c 'exec \"$@\"' sh {command}"]
 
     binaries = "" if request.planned.release is None else f" with Kafka {_VERSION_MARK}"

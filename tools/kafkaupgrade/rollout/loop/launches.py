@@ -91,11 +91,11 @@ class Launcher:
         context = self._context
         request = build_request(context, pending.planned, pending.roles)
         message = f"{describe_restart(pending.planned)} {self._order.format_position(pending.node_id)}".rstrip()
-        arguments = restarter.list_arguments(request)
+        fields = restarter.describe(request)
         delete_script(context)
         context.journal.launch(pending, hold=hold, queue=queue, command_options=restarter.restraining_options)
         update_script(context)
-        context.emit(EventKind.RESTARTING, message, pending.node_id, command=arguments, restart=request.as_json())
+        context.emit(EventKind.RESTARTING, message, pending.node_id, **fields, restart=request.as_json())
         return request
 
     def _record_failure(self, node_id: int, *, may_have_run: bool) -> None:

@@ -50,10 +50,11 @@ def _offer_corrections(line: CommandLine, options: Sequence[TrailingOption]) -> 
     command = line.command
     positions = [position for option in options for position in option.positions]
     remainder = [argument for position, argument in enumerate(command) if position not in positions]
-    for_apply = replace(line, command=remainder).format([command[position] for position in positions])
+    moved = [command[position] for position in positions]
+    line = replace(line, command=remainder)
+    for_apply = line.format(moved)
     # The placeholders stay outside the script, so that no shell interprets their values.
-    script = f'exec "$@" {shlex.join(command[positions[0] :])}'
-    for_command = replace(line, command=["sh", "-c", script, "sh", *command[: positions[0]]]).format()
+    for_command = line.format(wrapper=["sh", "-c", f'exec "$@" {shlex.join(moved)}', "sh"])
     corrections = [
         Detail("If it is meant for apply, put it before --:", [for_apply]),
         Detail("If it is COMMAND's own, put it inside sh -c:", [for_command]),

@@ -119,7 +119,7 @@ def _show_restarts(context: RunContext, requests: Sequence[NodeRestart]) -> None
     restarter = context.restarter
     for request in requests:
         if restarter is not None and (request.host is not None or not restarter.uses_host):
-            fields = {"command": restarter.list_arguments(request), "restart": request.as_json()}
+            fields = {**restarter.describe(request), "restart": request.as_json()}
             context.emit(EventKind.WOULD_RESTART, describe_restart(request.planned), request.node_id, **fields)
 
 

@@ -18,12 +18,15 @@ import trio
 
 from kafkaupgrade.facts.run_options import COMMAND_PLACEHOLDERS
 from kafkaupgrade.planning.steps import Restart
+from kafkaupgrade.rollout.command_line import OMITTED_ARGUMENTS
 from kafkaupgrade.rollout.errors import UNSUPPORTED_PLATFORM, RolloutError
 
 KEEP = "keep"
 _SYNONYMS = {"id": "node_id", "broker_id": "node_id", "version": "release"}
 _PLACEHOLDER_PATTERN = re.compile(r"(?<!\$)\{([\w-]+)\}")
 """A word in braces, unless it is a shell's variable."""
+_AFTER_PROGRAM = re.compile(r"(?<=[\s=]).+", re.DOTALL)
+"""The arguments of a command that was quoted as a whole, or the value of an assignment. Either may be a secret."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +54,11 @@ class CommandTemplate:
     def __init__(self, arguments: Sequence[str], label: str) -> None:
         self._arguments = arguments
         self._label = label
+        if OMITTED_ARGUMENTS in arguments:
+            raise RolloutError(f"{label}: replace {OMITTED_ARGUMENTS} with the arguments, which apply does not print")
+        self.has_arguments = len(arguments) > 1
         names = [name for argument in arguments for name in _PLACEHOLDER_PATTERN.findall(argument)]
+        self._used_placeholders = [name for name in COMMAND_PLACEHOLDERS if name in names]
         self.uses_host = "host" in names
         self._uses_roles = "roles" in names
         for name in names:
@@ -66,9 +73,13 @@ class CommandTemplate:
         """Return whether the value of each placeholder is known."""
         return (node.host is not None or not self.uses_host) and (bool(node.roles) or not self._uses_roles)
 
+    def list_values(self, node: NodeRestart) -> dict[str, str]:
+        """Return the node's value for each placeholder that the arguments have."""
+        return {name: str(getattr(node, name)) for name in self._used_placeholders}
+
     def expand(self, node: NodeRestart) -> list[str]:
         """Return the arguments with the node's values."""
-        values = {name: str(getattr(node, name)) for name in COMMAND_PLACEHOLDERS}
+        values = self.list_values(node)
 
         def substitute(placeholder: re.Match[str]) -> str:
             return values.get(placeholder[1], placeholder[0])
@@ -106,8 +117,9 @@ class CommandTemplate:
 
     def _require_program(self, program: str) -> None:
         if shutil.which(program) is None:
+            name = _AFTER_PROGRAM.sub("...", program)
             raise RolloutError(
-                f"{self._label}: {program!r} is not an executable program; no shell interprets {self._label}"
+                f"{self._label}: {name!r} is not an executable program; no shell interprets {self._label}"
             )
 
 

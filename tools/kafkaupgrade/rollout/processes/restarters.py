@@ -29,8 +29,8 @@ class Restarter(Protocol):
     cancellations: list[str]
     """What has become of each restart that was cancelled."""
 
-    def list_arguments(self, node: NodeRestart) -> list[str] | None:
-        """Return the command line that restarts the node, if there is one."""
+    def describe(self, node: NodeRestart) -> dict[str, object]:
+        """Return the keys of an event that say what restarts the node."""
 
     async def restart(self, node: NodeRestart) -> None:
         """Restart the node. Raises ``StepError``."""
@@ -50,8 +50,9 @@ class FunctionRestarter:
             self.stop_notice += " Interrupt again to cancel it, which may leave the node down."
         self.cancellations: list[str] = []
 
-    def list_arguments(self, node: NodeRestart) -> None:
-        """Return ``None``, since a function has no command line."""
+    def describe(self, node: NodeRestart) -> dict[str, object]:
+        """Return ``None`` for each key, since a function has no command line."""
+        return {"command": None, "placeholders": None}
 
     async def restart(self, node: NodeRestart) -> None:
         """Call the function, and await its result if that is awaitable."""
@@ -95,9 +96,12 @@ class CommandRestarter:
         self._locks = locks
         self._names_nodes = names_nodes
 
-    def list_arguments(self, node: NodeRestart) -> list[str]:
-        """Return COMMAND with the node's values. Raises ``RolloutError`` if its program cannot be found."""
-        return self.template.list_arguments(node)
+    def describe(self, node: NodeRestart) -> dict[str, object]:
+        """Return the program and the node's values, but no argument, since that may be a secret.
+
+        Raises ``RolloutError`` if the program cannot be found.
+        """
+        return {"command": self.template.list_arguments(node)[:1], "placeholders": self.template.list_values(node)}
 
     async def restart(self, node: NodeRestart) -> None:
         """Run COMMAND to its end, and pass on its output. A cancellation terminates its process group."""
