@@ -170,7 +170,7 @@ def test_a_record_that_is_cut_off_after_its_header_still_names_its_client(tmp_pa
     [
         ("", "no logged request"),
         ("[2026-03-04 05:06:07,890] INFO Kafka Server started\n", "no logged request"),
-        (bytes(range(256)), "no logged request"),
+        (bytes(range(256)), "not text"),
         (build_line()[:80] + ">\n", "cut off"),
         ("DEBUG Completed request:RequestHeader(apiKey=PRODUCE, apiVersion=2, clientId=app)\n", "another format"),
     ],

@@ -3,7 +3,7 @@
 * ``sources`` opens a file through its compression, and lists the members of an archive.
 * ``request_logs`` and ``captures`` find the rejected requests.
 * ``log_blocks`` divides a log into records, ``quick_search`` removes most of them, and ``log_records`` parses one.
-* ``record_fragments`` and ``server_lines`` account for the remaining text.
+* ``record_fragments`` and ``server_lines`` account for the remaining text, and ``stray_bytes`` for what is no text.
 * ``sightings`` groups the requests by client, and ``rejections`` finds the clients of a broker's errors.
 * ``file_sets`` judges the files together, with their siblings from ``rotation``.
 

@@ -49,14 +49,20 @@ def _find_block_end(block: bytes) -> int:
     return find_layout_start(block, len(block))
 
 
+def is_utf16(source: Source) -> bool:
+    """Return whether the log begins with the byte order mark of UTF-16, as PowerShell's redirected output does."""
+    _, encoding = webencodings.decode(source.head, webencodings.UTF8)
+    return encoding is not webencodings.UTF8
+
+
 def _iter_chunks(source: Source) -> Iterator[bytes]:
     chunks = iter(partial(source.stream.read, BLOCK_BYTES), b"")
-    # PowerShell redirects output as UTF-16, with a byte order mark. UTF-8 is searched without being decoded.
-    _, encoding = webencodings.decode(source.head, webencodings.UTF8)
-    if encoding is webencodings.UTF8:
+    # UTF-8 is searched without being decoded.
+    if not is_utf16(source):
         return chunks
-    texts, _ = webencodings.iter_decode(chunks, encoding)
-    return map(str.encode, texts)
+    # Invalid UTF-16 becomes invalid UTF-8. The decoder keeps a last character that is still being written.
+    decoder = webencodings.IncrementalDecoder(webencodings.UTF8, errors="surrogatepass")
+    return (decoder.decode(chunk).encode(errors="surrogatepass") for chunk in chunks)
 
 
 def find_previous_start(block: bytes, position: int) -> int:

@@ -11,6 +11,7 @@ from kafkaupgrade.inspection.client_evidence.log_blocks import (
     find_layout_start,
     find_next_start,
     find_previous_start,
+    is_utf16,
     iter_blocks,
 )
 from kafkaupgrade.inspection.client_evidence.log_records import (
@@ -32,6 +33,7 @@ from kafkaupgrade.inspection.client_evidence.rejections import Rejections
 from kafkaupgrade.inspection.client_evidence.server_lines import BROKER_MARK, ServerLines
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting, Sightings
 from kafkaupgrade.inspection.client_evidence.sources import Source
+from kafkaupgrade.inspection.client_evidence.stray_bytes import StrayByteSearch
 
 _UNREADABLE = "some of its requests are cut off in or before their headers, or have another format"
 _NUL_RUN = "NUL bytes may have replaced a part of its text, as after a crash of its host; pass a log of another period"
@@ -45,7 +47,7 @@ _BINARY_BYTES = (b"\x00", b"\x01", b"\x02")
 
 def read_request_log(source: Source, sightings: Sightings, rejections: Rejections) -> Reading:
     """Add the rejected requests of a log to the sightings, and return what the log covers."""
-    reader = _LogReader(sightings, rejections)
+    reader = _LogReader(sightings, rejections, StrayByteSearch(is_utf16=is_utf16(source)))
     for block in iter_blocks(source):
         reader.read_block(block)
     return reader.finish(source.name)
@@ -59,12 +61,13 @@ def _cut_record(text: bytes, start: int) -> tuple[bytes, bytes]:
 class _LogReader:
     """The state of one file, between its blocks."""
 
-    def __init__(self, sightings: Sightings, rejections: Rejections) -> None:
+    def __init__(self, sightings: Sightings, rejections: Rejections, stray_search: StrayByteSearch) -> None:
         self._sightings = sightings
         self._rejections = rejections
         self._search = QuickSearch(sightings.rejected_versions)
         self._server_lines = ServerLines(self._add_error)
         self._nul_search = NulSearch()
+        self._stray_search = stray_search
         self._kind: EvidenceKind | None = None
         self._period: Period | None = None
         self._period_of_lines: Period | None = None
@@ -82,6 +85,7 @@ class _LogReader:
         """Judge the records of a block, and read the text between them."""
         self._has_nul_in_block = b"\0" in block
         self._nul_search.read(block)
+        self._stray_search.read(block)
         self._parse(_BROKEN_START.sub(RECORD_START, self._search.reduce(block)))
         last_start = find_previous_start(block, len(block))
         if last_start >= 0:
@@ -103,6 +107,8 @@ class _LogReader:
         gaps = self._server_lines.gaps | (set() if self._is_readable else {_UNREADABLE})
         if self._nul_search.has_run_after_text:
             gaps.add(_NUL_RUN)
+        if self._stray_search.gap is not None:
+            gaps.add(self._stray_search.gap)
         may_omit_rejections = self._kind is EvidenceKind.REQUEST_LOG and not self._shows_release
         if may_omit_rejections and self._sightings.rejected_versions and not self._has_server_lines:
             gaps.add(_UNKNOWN_RELEASE)

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterator
 
 from kafkaupgrade.facts.client_evidence import ApiVersion
 from kafkaupgrade.inspection.client_evidence.line_breaks import compile_phrase, join_lines
-from kafkaupgrade.inspection.client_evidence.log_records import CONNECTION_ID, RECORD_START, parse_time
+from kafkaupgrade.inspection.client_evidence.log_records import CONNECTION_ID, parse_time
 from kafkaupgrade.inspection.client_evidence.sightings import Sighting
 from kafkaupgrade.inspection.client_evidence.sources import COMPRESSION_MAGICS
 
@@ -80,7 +80,7 @@ _LOSSES = {
         for pattern in patterns
     },
     re.compile(rb'MESSAGE" ?: ?null'): "journalctl has left out long messages; export them again with --all",
-    **{re.compile(magic): _JOINED for magic in (*COMPRESSION_MAGICS, RECORD_START.decode().encode("utf-16-le"))},
+    **{re.compile(magic): _JOINED for magic in COMPRESSION_MAGICS},
 }
 
 BROKER_MARK = re.compile(
