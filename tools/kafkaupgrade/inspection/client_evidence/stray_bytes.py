@@ -10,7 +10,9 @@ import re
 
 _LONGEST_WORD_BYTES = 3 * 96
 """The limit for text without ASCII. A request or error that is misread as UTF-16 is longer, a sentence shorter."""
-_LONG_WORD = re.compile(rb"[\x80-\xff]{%d}" % _LONGEST_WORD_BYTES)
+_HIGH_BITS = bytes(byte >> 7 for byte in range(256))
+"""Translates ASCII to 0, and any other byte to 1. That is many times as fast as a regular expression."""
+_LONG_WORD = b"\1" * _LONGEST_WORD_BYTES
 _ALTERNATING_NULS = re.compile(rb"\0(?:[^\0]\0{1,3}){32}")
 _INVALID_BYTE = re.compile("[\udc80-\udcff]")
 """What ``surrogateescape`` makes of a byte that it cannot decode."""
@@ -51,7 +53,7 @@ class StrayByteSearch:
             return True
         if block.isascii():
             return False
-        if self._is_utf16 and _LONG_WORD.search(self._previous_end + block):
+        if self._is_utf16 and _LONG_WORD in (self._previous_end + block).translate(_HIGH_BITS):
             return True
         try:
             block.decode()
