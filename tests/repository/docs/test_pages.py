@@ -127,11 +127,11 @@ def test_rehearsal_of_a_roll_works_on_mock_nodes(tmp_path: Path) -> None:
     assert restart.returncode == 0, "COMMAND must also start a node that is down"
 
 
-def test_example_of_a_patch_release_passes_its_version_for_each_node(tmp_path: Path) -> None:
+def test_example_of_a_patch_release_restarts_each_node(tmp_path: Path) -> None:
     (tmp_path / "admin.properties").touch()
     command = find_files(read_manual()["docs/guides/upgrades/upgrading.md"])["patch.sh"]
     command = command.replace("--restart-all", "--restart-all --dry-run --host 1=kafka1,2=kafka2,3=kafka3")
-    restarts = "".join(f"  node {node}: sh restart-node.sh kafka{node} {node} 4.2.2\n" for node in (2, 3, 1))
+    restarts = "".join(f"  node {node}: sh, with {{node_id}}={node} {{host}}=kafka{node}\n" for node in (2, 3, 1))
     with running_cluster(nodes="1=4.2,2=4.2,3=4.2") as cluster, Session(tmp_path) as session:
         command = command.replace("kafka1:9093,kafka2:9093,kafka3:9093", cluster.bootstrap)
         Reader(tmp_path, session).read(f"```console\n$ {command}…\n{restarts}…\n$ echo $?\n0\n```")
