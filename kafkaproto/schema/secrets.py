@@ -71,7 +71,7 @@ def shown(name: str, value: str | None, resource_type: int | None = None) -> str
     """Return the text to show for a config's value: the value itself, ``[hidden]``, or ``null`` if there is none."""
     if value is None:
         return "null"
-    return value if is_open(name, resource_type) else HIDDEN
+    return value if is_open(name, resource_type) and not has_url_password(value) else HIDDEN
 
 
 class Secret(NamedTuple):

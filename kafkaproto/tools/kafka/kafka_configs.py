@@ -208,7 +208,7 @@ def _get_dynamic_source(entity_type: str, entity: str) -> ConfigSource:
 
 
 def entry_line(resource: Resource, entry: ConfigEntry) -> str:
-    """Return the line for one config. A sensitive or unknown config's value is hidden, even if the server sent it."""
+    """Return the line for one config. A value that may be secret is hidden, even if the server sent it."""
     from kafkaproto.common.constants import ConfigResourceType
     from kafkaproto.config.builtin import LOG_LEVELS
     from kafkaproto.config.secrets import HIDDEN, shown

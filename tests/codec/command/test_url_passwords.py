@@ -14,6 +14,7 @@ from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
 from kafkaproto.protocol.addresses import Address
+from kafkaproto.schema.secrets import shown
 from kafkaproto.tools.inspect.capture_text import exchange_object
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from kafkaproto.tools.inspect.proxy import Tap
@@ -84,3 +85,10 @@ async def test_tap_and_its_capture_hide_only_a_url_with_a_password(
         assert main(["explain", "--file", str(capture), "--open", "1", "--full"]) == 0
         assert has_password(capsys.readouterr().out) is is_shown
         nursery.cancel_scope.cancel()
+
+
+@URLS
+def test_commands_show_only_a_url_without_a_password(url, is_shown):
+    name = "sasl.oauthbearer.jwks.endpoint.url"
+
+    assert has_password(shown(name, url, ConfigResourceType.BROKER)) is is_shown
