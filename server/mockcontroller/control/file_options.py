@@ -7,9 +7,9 @@ No message here contains a value, since that may be a secret.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 
-from kafkaproto.config.constraints import selects_builtin
+from kafkaproto.config.constraints import BUILTIN, selects_builtin
 from kafkaproto.config.providers import remove_placeholders
 from kafkaproto.config.release_history import load_facts
 from kafkaproto.protocol.releases import RELEASES
@@ -18,11 +18,11 @@ from mockcontroller.node.real_brokers.properties import BROKER_ID_PREFIX
 from mockcontroller.options.scenario import list_scenarios
 from mockcontroller.options.table import OPTIONS, PATH, PROPERTIES
 
-_BUILT_IN_TESTS: Mapping[str, Callable[[str], bool]] = {
-    "scenario": lambda value: value in list_scenarios(),
-    "config_constraints": selects_builtin,
+_BUILT_IN_NAMES: Mapping[str, Callable[[], Collection[str]]] = {
+    "scenario": list_scenarios,
+    "config_constraints": lambda: [BUILTIN] if selects_builtin(BUILTIN) else [],
 }
-"""The options of type `PATH` that also take the name of something built in, each with its test for such a name."""
+"""The options of type `PATH` that also take the name of something built in, each with a function that lists those."""
 
 _TEXT_TYPES = frozenset({"STRING", "LIST", "PASSWORD", "CLASS"})
 _FILE_WORDS = frozenset({"class", "cmd", "dir", "dirs", "file", "jaas", "location", "providers", "reporters", "url"})
@@ -38,10 +38,11 @@ def describe_file_options(body: Mapping[str, object]) -> Iterator[str]:
     for name, value in body.items():
         option_type = OPTIONS[name].type if name in OPTIONS else None
         if option_type is PATH and isinstance(value, str):
-            is_built_in = name in _BUILT_IN_TESTS and _BUILT_IN_TESTS[name](value)
-            if not is_built_in:
-                subject = "a value that is not built in" if name in _BUILT_IN_TESTS else "this option"
-                yield f"{name}: {subject} names a file or a directory"
+            built_in_names = _BUILT_IN_NAMES[name]() if name in _BUILT_IN_NAMES else []
+            if not built_in_names:
+                yield f"{name}: this option names a file or a directory"
+            elif value not in built_in_names:
+                yield f"{name}: any value other than {', '.join(built_in_names)} names a file"
         elif option_type is PROPERTIES:
             yield from _describe_properties(name, _split_entries(value))
         elif name == "properties" and isinstance(value, dict):
@@ -74,7 +75,9 @@ def _explain_property(name: str, value: str) -> str | None:
     types = {facts[config]["type"] for facts in definitions if config in facts}
     if not types:
         return (
-            None if _NUMBER_OR_BOOLEAN.fullmatch(value) else "is not a config of Kafka, and may name a file or a class"
+            None
+            if _NUMBER_OR_BOOLEAN.fullmatch(value)
+            else "is not in Kafka's config definitions, and may name a file or a class"
         )
 
     has_file_word = not _FILE_WORDS.isdisjoint(config.split("."))

@@ -91,7 +91,7 @@ def test_endings_print_the_command_after_a_repair_and_then_the_one_that_accepts(
         f"{APPLY} -- restart YOUR_ARGUMENTS",
         f"{APPLY} --accept change=num.io.threads -- restart YOUR_ARGUMENTS",
     ]
-    assert list_commands(held.fields["goOn"]) == [f"{APPLY} --finalize -- restart YOUR_ARGUMENTS"]
+    assert list_commands(held.fields["goOn"]) == [f"{APPLY} --finalize"]
 
 
 @pytest.mark.parametrize(

@@ -40,7 +40,7 @@ _UNREADABLE = "some of its errors about connections are cut off or lack their ex
 _NO_BREAK_SPACE = "\xa0".encode()
 """A copy from a web page may have it for each space."""
 _RATE_LIMIT = "has dropped messages beyond its rate limit"
-_JOINED = "a part of it is compressed, or is UTF-16 without a byte order mark; pass each file by itself, as UTF-8"
+_JOINED = "a part of it is compressed; pass each file by itself"
 _LOG4J_LOSSES = {
     "its buffer was full": (
         rb"Discarded \d[\d,.]* messages due to",

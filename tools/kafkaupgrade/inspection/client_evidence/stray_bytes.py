@@ -42,7 +42,7 @@ class StrayByteSearch:
         if self.gap is None and self._has_stray_bytes(block):
             encoding = "UTF-16" if self._is_utf16 else "UTF-8"
             self.gap = (
-                f"it has bytes that are not text in {encoding}, as after appending or joining files; "
+                f"it has bytes that are not text in {encoding}, so it has another encoding or mixes several; "
                 "pass each file by itself, converted to UTF-8"
             )
         self._previous_end = (self._previous_end + block[-_LONGEST_WORD_BYTES:])[-_LONGEST_WORD_BYTES:]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shlex
 from collections.abc import Sequence
+from dataclasses import replace
 
 from kafkaupgrade.checks.findings import Severity
 from kafkaupgrade.checks.rules.quorum import majority_is_caught_up
@@ -15,11 +16,18 @@ from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.text.document import Item
 
 
-def offer_command(context: RunContext, text: str, flag: str | None = None, options: Sequence[str] = ()) -> Item:
-    """Return a paragraph with the run's command, if it has one, and in it the additions that the text names."""
+def offer_command(
+    context: RunContext, text: str, flag: str | None = None, options: Sequence[str] = (), *, has_restarts: bool = True
+) -> Item:
+    """Return a paragraph with the run's command, if it has one, and in it the additions that the text names.
+
+    If no restarts remain, the line lacks COMMAND, whose arguments the operator would have to fill in for nothing.
+    """
     line = context.command_line
     if line is None:
         return Item(text)
+    if not has_restarts:
+        line = replace(line, command=())
     return Item(text, [line.format(options if flag is None or flag in line.arguments else [*options, flag])])
 
 

@@ -71,8 +71,9 @@ def report_readiness(context: RunContext, outlook: str) -> Event:
     return _build(context, EventKind.READY, f"A run could begin, and nothing was changed. {outlook}")
 
 
-def report_hold(context: RunContext, action: Action, imbalance: Imbalance | Unknown) -> Event:
-    """Report the hold before this action's step."""
+def report_hold(context: RunContext, actions: Sequence[Action], imbalance: Imbalance | Unknown) -> Event:
+    """Report the hold before the step of the first of the remaining actions."""
+    action = actions[0]
     text = f"Watch the cluster and its clients for as long as you need. Then {RESUME} with --finalize."
     if context.options.finalize:
         text = f"--finalize passes no step that follows a restart. {text}"
@@ -80,7 +81,7 @@ def report_hold(context: RunContext, action: Action, imbalance: Imbalance | Unkn
     effect = "ends the chance to roll back the binaries" if step.has_way_back else "is irreversible"
     message = f"The next step {effect} ({action.hold})."
     go_on = [
-        offer_command(context, text, "--finalize"),
+        offer_command(context, text, "--finalize", has_restarts=any(each.restart is not None for each in actions)),
         Item(f"That takes this step: {step.headline or step.about}", details=step.effects),
     ]
     return _build(

@@ -6,7 +6,7 @@ import shlex
 from collections.abc import Sequence
 from dataclasses import replace
 
-from kafkaupgrade.rollout.command_line import CommandLine
+from kafkaupgrade.rollout.command_line import OMITTED_ARGUMENTS, CommandLine
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.rollback_script import name_script
 from kafkaupgrade.rollout.errors import RefusalError
@@ -59,4 +59,7 @@ def _offer_corrections(line: CommandLine, options: Sequence[TrailingOption]) -> 
         Detail("If it is meant for apply, put it before --:", [for_apply]),
         Detail("If it is COMMAND's own, put it inside sh -c:", [for_command]),
     ]
-    return Item("Move each such option.", details=corrections)
+    text = "Move each such option."
+    if OMITTED_ARGUMENTS in for_apply:
+        text += f" {OMITTED_ARGUMENTS} stands for the arguments of COMMAND without {shlex.join(moved)}."
+    return Item(text, details=corrections)

@@ -258,7 +258,7 @@ class Run:
         if hold is not None:
             if context.state.owes_hold or not context.options.finalize:
                 await pass_health_gate(context)
-                return reports.report_hold(context, action, await find_imbalance(context))
+                return reports.report_hold(context, observation.actions, await find_imbalance(context))
             request = build_last_request(context, observation.plan.situation)
             await self._restarts.operator_check.run_before_irreversible_step(request)
             observation = await self._pass_hold(action)
