@@ -221,6 +221,13 @@ def test_authorization_field_of_a_request_is_hidden_but_not_an_id():
         "{{ password: '{}' }}",
         '{{:password=>"{}"}}',
         "Authorization: {}",
+        "{{'Authorization': ['{}']}}",
+        "headers: [('api_token', b'{}')]",
+        "password :\t{}",
+        "['password' => '{}']",
+        "Map(password -> {}, user -> app)",
+        "SIGNING_KEY={}",
+        "basic.auth.user.info={}",
         "<password>{}</password>",
         "GET /x?access_token={}&id=7",
         "running tool --db-password {} --verbose",
@@ -237,8 +244,9 @@ def test_unknown_value_is_hidden_after_the_name_of_a_secret(form, value):
     assert hide(hidden) == hidden
 
 
-def test_credentials_of_a_header_are_hidden_with_their_scheme():
-    assert hide("Authorization: Bearer abc.def sent") == "Authorization: [hidden] sent"
+@pytest.mark.parametrize("value", ["Bearer abc.def", "Token abc", "[Basic YTpi]"])
+def test_credentials_of_a_header_are_hidden_with_their_scheme(value):
+    assert hide(f"Authorization: {value} sent") == "Authorization: [hidden] sent"
 
 
 @pytest.mark.parametrize(
@@ -251,7 +259,10 @@ def test_credentials_of_a_header_are_hidden_with_their_scheme():
         "at auth::token::refresh (token.rs:7)",
         "password-resets: key='1' value='A7001'",
         "tool --no-password --verbose",
+        "POST http://idp/oauth/token: 401 Unauthorized",
+        "if token == None:",
     ],
+    ids=count(),
 )
 def test_message_that_only_mentions_a_secret_stays(text):
     assert hide(text) == text

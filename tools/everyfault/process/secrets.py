@@ -19,7 +19,8 @@ from kafkaproto.schema.secrets import HIDDEN
 
 SECRET_WORD = (
     r"(?:pass(?:w(?:or)?d|phrase)|(?<!by)pass(?![a-z])|(?<![a-z])pw(?![a-z])|pwd|secret|token|credentials?"
-    r"|authorization(?!\w)|(?:api|access|account|secret|private|keystore)[_.-]?key)"
+    r"|authorization(?!\w)|user[_.]info"
+    r"|(?:api|access|account|secret|private|keystore|signing|encryption)[_.-]?key)"
 )
 """The pattern of a word that marks the name of a secret."""
 USER_AND_PASSWORD = r"""[^\s/:@="']*:(?!//|\d+[/,;?])((?:(?!://)[^\s"']){1,1000})@"""
@@ -31,18 +32,19 @@ _END_OF_BARE_VALUE = r"""&[\w%\[\].-]+= | </ | \\*+["'](?!\w) | ,\\*+["'] | [,;)
 _NAMED_VALUE = re.compile(
     rf"""
     (?:
-        # A property, a parameter of a query, a field of JSON or a dictionary, or an element of XML
-        {SECRET_WORD} [\w%\]-]{{0,20}} (?: \ *+ =>? | > | \\*+ ["'] \ ? : )
-        # YAML, a header or a log message
-        | {SECRET_WORD} (?: [.-]? key | _\w{{1,20}} )? : (?! : )
-        # An option of a command, also in a list of arguments
-        | (?<! [\w-] ) -- [\w.-]{{0,40}} {SECRET_WORD} (?: \\*+ ["'] , | (?= \ [^-] ) )
+        # A property, a parameter of a query, a field of JSON or a dictionary, a pair in a list, or an element of XML
+        {SECRET_WORD} [\w.%\]-]{{0,20}}
+        (?: [ \t]*+ (?: =(?!=) >?+ | -> ) | > | \\*+ ["'] \ ? (?: : | => | ,(?= \ ?b?\\*["'] ) ) )
+        # YAML, a header or a log message, but not the end of a URL
+        | (?<! / ) {SECRET_WORD} (?: [.-]? key | _\w{{1,20}} )? [ \t]*+ : (?! : )
+        # An option of a command
+        | (?<! [\w-] ) -- [\w.-]{{0,40}} {SECRET_WORD} (?= \ [^-] )
     )
-    \ *+ (?: \\*+ ["'] )?+
+    [ \t]*+ (?: \[? b? \\*+ ["'] )?+
     (
         (?<= " ) (?: \\++ . | [^"\\\n] )*
         | (?<= ' ) (?: \\++ . | [^'\\\n] )*
-        | (?: (?: Bearer | Basic ) \ )? (?: (?! {_END_OF_BARE_VALUE} ) \S )+
+        | (?: \[? (?: Bearer | Basic | Token | ApiKey ) \ )? (?: (?! {_END_OF_BARE_VALUE} ) \S )+
     )
     """,
     re.IGNORECASE | re.VERBOSE,
