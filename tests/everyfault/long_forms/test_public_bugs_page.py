@@ -92,8 +92,7 @@ def test_page_counts_the_configurations_with_a_risk_and_with_only_selected_cases
 
     page = render_results()
 
-    assert "accused: 0 of 3.** " in page
-    assert "0 pass only with `--accept-risk`, 2 get a risk, and 1 ran only selected cases." in page
+    assert "accused: 0 of 3.** Of the same configurations, 2 get a risk, and 1 ran only selected cases." in page
     assert "`latest` (2)" in page
 
 

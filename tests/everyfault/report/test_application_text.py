@@ -46,6 +46,13 @@ def test_interrupted_trial_is_no_pass():
     assert lines[-1].endswith("1 not run")
 
 
+@pytest.mark.parametrize(("code", "has_failed"), [(RiskCode.UNREACHED_OUTPUT, False), (RiskCode.LATEST, True)])
+def test_trial_with_an_error_fails_for_a_loss_but_has_no_verdict_for_an_untested_store(code, has_failed):
+    report = build_report(NOT_MET, error="no fault triggered", risks=[Risk(code, "", fails=True)])
+
+    assert (report.has_failed, str(report).startswith("There is no verdict")) == (has_failed, not has_failed)
+
+
 @pytest.mark.parametrize("outcome", [Outcome.LOST, Outcome.FAILED, Outcome.HUNG])
 def test_pass_with_a_risk_is_called_neither_a_loss_nor_a_failure(outcome):
     text = str(build_report(OK, LOST._replace(wrong=0, outcome=outcome), risks=[RISK._replace(cases=[CRASH])]))

@@ -34,10 +34,13 @@ FAILING_BY_DEFAULT = (
 
 FAILING_CONDITIONS = {
     RiskCode.FAILED_WRITE: "if a command without input drops a record and exits with 0",
-    RiskCode.LATEST: "if a case has skipped inputs",
-    RiskCode.UNREACHED_OUTPUT: "unless the output is printed lines",
+    RiskCode.LATEST: "if a case has skipped inputs, or no case can test that",
+    RiskCode.UNREACHED_OUTPUT: "if the output is a file, a database or an API",
 }
-"""The risks that fail by default only if they stand for a loss that was seen, or for a store that was not tested."""
+"""For the help, the conditions under which further risks fail by default. ``RiskLog`` evaluates them.
+
+Such a risk then stands for a loss that was seen, or for a store that was not tested.
+"""
 
 UNTESTED_RISKS = (RiskCode.UNREACHED_OUTPUT, RiskCode.DEFAULT_INPUT, RiskCode.PRINTED_LINES)
 """The risks that say what the trial has not tested, and that show nothing wrong with the application."""

@@ -145,6 +145,6 @@ def _run_and_report(parser: argparse.ArgumentParser, invocation: _Invocation, in
         errors.insert(0, report.error)
     for error in errors:
         print_failure(PROGRAM, error)
-    if report.wrong or report.failing_risks:
+    if report.has_failed:
         return EXIT_WRONG
     return EXIT_USAGE if errors else EXIT_RIGHT

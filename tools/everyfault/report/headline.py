@@ -52,7 +52,7 @@ def state_verdict(report: Report) -> Label:
         return Label(f"{subject} {_describe_wrong_cases(report)}.", Tone.BAD)
     if any(risk.code not in UNTESTED_RISKS for risk in report.failing_risks):
         return Label(f"{subject} does not pass, since it has {_name_risks(report.failing_risks)}.", Tone.BAD)
-    if report.failing_risks:
+    if report.has_failed:
         risks = _name_risks(report.failing_risks)
         return Label(f"{subject} was not tested in full, so the trial fails with {risks}.", Tone.BAD)
     if report.error is not None:

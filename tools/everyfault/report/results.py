@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import NO_FAULT, Case, Point, format_case
+from everyfault.cases.risks import UNTESTED_RISKS
 from everyfault.process.client_output import label_last_lines, label_lines
 from everyfault.report.reruns import list_case_arguments
 from kafkaproto.common.wording import format_count, format_list
@@ -270,6 +271,12 @@ class Report(NamedTuple):
     def failing_risks(self) -> list[Risk]:
         """The risks that fail the trial, by default or by ``fail_on``, and that ``accept_risk`` does not name."""
         return [risk for risk in self.risks if risk.fails]
+
+    @property
+    def has_failed(self) -> bool:
+        """Whether the verdict is a failure. After an ``error``, what was not tested is no verdict on the client."""
+        risks = [risk for risk in self.failing_risks if self.error is None or risk.code not in UNTESTED_RISKS]
+        return bool(self.wrong or risks)
 
     @property
     def notes(self) -> list[str]:

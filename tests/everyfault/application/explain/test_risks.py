@@ -7,6 +7,7 @@ from xml.etree import ElementTree
 import pytest
 
 from everyfault.application.explain.summary import Summary
+from everyfault.application.model.input_log import InputLog
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.model.sources import Outputs
 from everyfault.application.model.transfers import WriteState
@@ -14,6 +15,7 @@ from everyfault.application.selection.case_selection import CaseSelection
 from everyfault.application.verdict.outcome.judge import judge_run
 from everyfault.cases.risks import RiskCode
 from everyfault.modes import build_settings
+from everyfault.process.placeholders import INPUT_TOPIC
 from everyfault.report.junit import write_junit
 from everyfault.report.page import write_page
 from everyfault.report.redaction import Redactor
@@ -132,6 +134,17 @@ def test_latest_fails_the_trial_if_a_case_has_skipped_inputs(fields, accept_risk
     assert (report.wrong, list_verdicts(report)) == ([], [("latest", fails)])
 
 
+@pytest.mark.parametrize(
+    ("fields", "service"),
+    [({"input_log": InputLog(fed_topics=[INPUT_TOPIC])}, False), ({"has_setup": True}, True)],
+    ids=["command", "input from --setup"],
+)
+def test_skip_of_the_first_run_fails_the_trial_if_no_case_can_clear_it(fields, service):
+    run = build_run("abc", inputs="abc", latest_remedy="it waited", **fields)
+
+    assert list_verdicts(build_report(run, service=service)) == [("latest", True)]
+
+
 LOGGED = build_attempt("Produce", output="cannot send c")
 
 
@@ -185,7 +198,7 @@ def test_invalid_code_is_rejected(value):
 
 
 def test_each_report_has_the_risks(tmp_path):
-    report = build_report(replace(FILTER, latest_remedy="it waited"), fail_on=["no-output"])
+    report = build_report(replace(FILTER, latest_remedy="it waited"), fail_on=["no-output"], accept_risk=["latest"])
     write_junit(report, tmp_path / "junit.xml", "relay")
     write_page(report, tmp_path / "page.html", "relay")
 

@@ -78,3 +78,11 @@ def test_option_is_not_suggested_where_it_would_add_no_case(usual, settings):
     _, report = run_trial(usual, **settings)
 
     assert "--invent-records" not in str(report.as_json())
+
+
+def test_report_on_a_named_case_suggests_no_other_case_with_invented_records_without_saying_so():
+    _, report = run_trial(faults="resume,leader-churn")
+
+    (entry,) = (text for text in report.coverage.not_tried if "backlog" in text or "group-churn" in text)
+
+    assert entry.startswith("the cases with invented records: backlog, group-churn; name them in --faults if ")

@@ -32,7 +32,7 @@ _CONFIGURATIONS = {
 }
 
 _TEXT = """\
-A configuration is accused if any of its trials has a wrong case, a risk that fails the trial, or no verdict.
+A configuration is accused if any of its trials has a wrong case, no verdict, or a risk that fails the trial and is not counted apart below.
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
 
 {table}
@@ -59,9 +59,9 @@ def format_figures(accusations: Mapping[str, Accusations]) -> str:
     text = (
         "- **Correct configurations that are accused:"
         f" {sum(len(form.accused) for form in forms)} of {sum(len(form.judged) for form in forms)}.**"
-        f" Of the same configurations, {sum(len(form.with_accepted_risk) for form in forms)} pass only with"
-        f" `--accept-risk`, {sum(len(form.with_risk) for form in forms)} get a risk,"
+        f" Of the same configurations, {sum(len(form.with_risk) for form in forms)} get a risk,"
         f" and {sum(len(form.with_selected_cases) for form in forms)} ran only selected cases."
+        f" Of those with a risk, {sum(len(form.with_accepted_risk) for form in forms)} pass only with `--accept-risk`."
     )
     if missing_count := sum(len(form.not_run) for form in forms):
         text += f" The figure lacks {missing_count} of the correct configurations, whose trials have not run."

@@ -23,7 +23,7 @@ _TEXT = """\
 - **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.{unseen_caveats}
 {accusation_figures}
 
-A bug counts as *found* if [`every-fault --instances 2 --invent-records`](services.md) reports a wrong default case because of the bug, and passes the repaired program. A configuration is *accused* if the program is correct, and `every-fault` does not pass it.
+A bug counts as *found* if [`every-fault --instances 2 --invent-records`](services.md) reports a wrong default case because of the bug, and passes the repaired program. A configuration is *accused* if the program is correct, and `every-fault` does not pass it, even with `--accept-risk` for a file that no fault reaches or for a start at the latest offset.
 The samples are small, and not random.
 
 Each bug has a small service that turns orders into invoices, in a faulty variant and a repaired variant.
@@ -51,7 +51,7 @@ A bug is listed only if it reproduces, and has a repair. For that, a script appl
 and waits until no invoice has come for {stall_seconds} seconds. The faulty variant must lack invoices in one of {attempts} attempts, and the repaired variant must deliver all.
 
 Each variant then has one trial, with 20 orders and `{options}`.
-The trials of all services on this page had the cases of `--invent-records`.
+The trials of all services on this page were allowed to invent records, as with `--invent-records`.
 A bug is found if the faulty variant has a wrong case that the bug causes, and the repaired variant passes. A risk alone does not count as finding a bug.
 
 `make long NAME=public-bugs-test` repeats both steps for `tests/everyfault/long_forms/public_bugs/catalog.py`.

@@ -16,7 +16,6 @@ _METHOD = f"""\
 `make long NAME=services-test` runs the default cases on the services of \
 `tests/everyfault/long_forms/services/catalog.py`,
 with {BROKER_COUNT} brokers and the cases of `--invent-records`.
-A service "with" a risk passes only if `--accept-risk` names that risk.
 "Two instances" is a separate trial of `handover` and `takeover`, for each correct service that shares its partitions.
 "In full" is the time of the whole trial. The table omits that time for a service with wrong cases,
 since each of those cases runs three times.
@@ -52,7 +51,7 @@ def _format_full_trials(service: Service, trials: Sequence[Trial]) -> dict[str, 
     wrong_names = {name for trial in trials for name, _ in trial.wrong_cases}
     guarantee = "exactly once" if service.exactly_once else "at least once"
     if codes := sorted({code for trial in trials for code in trial.accepted_risks}):
-        guarantee += f", with {format_names(codes)}"
+        guarantee += f"; needs `--accept-risk {','.join(codes)}`"
     return {
         "Verdict": format_failure(trials) or guarantee,
         "Wrong cases": _format_case_names(service, wrong_names) or f"none of {trials[0].case_count}",

@@ -221,7 +221,7 @@ class _Tracer:
             advice = "commit only what is stored, also when a flush times out or the consumer closes"
         elif any(write.time <= commit.time for write in writes):
             fact += ", while the write is still pending"
-            advice = "wait for the result of each write, and commit only afterwards, which an auto-commit does not do"
+            advice = "wait for the result of each write, and commit only afterwards, never on a timer"
             mistake = _EARLY_COMMIT
         elif self._ledger.input_log.bad_keys:
             # The service was killed at this commit, so the run does not show whether it would still have written.

@@ -19,6 +19,7 @@ from everyfault.application.explain.situation_risks import describe_skips, descr
 from everyfault.application.explain.unconfirmed_losses import describe_unconfirmed_losses
 from everyfault.application.explain.unreached_outputs import UnreachedOutputs
 from everyfault.application.faults.calls.responses import LostCallResponse
+from everyfault.application.faults.situations.restarts import NoOffset
 from everyfault.application.model.entries import Input
 from everyfault.application.model.ledger import Ledger
 from everyfault.application.verdict.accounting.missing_records import Fate, Fates
@@ -137,7 +138,11 @@ class RiskLog:
             return bool(self._list_silent_drops())
         if code is RiskCode.UNREACHED_OUTPUT:
             return self._find_unreached_outputs().has_store
-        return code is RiskCode.LATEST and bool(self._situations[code])
+        if code is RiskCode.LATEST:
+            # The first run has skipped the input too. Only the case no-offset can show that this is no loss.
+            has_test = self._baseline.settings.service and NoOffset.find_obstacle(self._baseline) is None
+            return bool(self._situations[code]) or not has_test
+        return False
 
     def _list_silent_drops(self) -> list[str]:
         """Return the names of the cases in which a command without input has dropped a record, and exited with 0."""
@@ -282,8 +287,8 @@ class RiskLog:
         if names := self._list_silent_drops():
             return (
                 f"{format_list(names, MAX_NAMED_CASES)}: after a write that failed for good, the command exits with 0, "
-                "although its output lacks records; exit with an error, unless its caller reads what it prints, and "
-                "sends the record again"
+                "although its output lacks records; let it exit with an error, or check that its caller reads the "
+                "printed error and sends the record again"
             )
         effects = ", or ".join(sorted(MEANINGS[outcome] for outcome in self._excused_outcomes))
         return (

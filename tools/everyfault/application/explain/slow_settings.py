@@ -45,4 +45,4 @@ def _advise_on_shutdown(ledger: Ledger) -> str:
     fetches = [request.body for request in ledger.requests if request.api in READ_APIS]
     if any(getattr(fetch, "max_wait_ms", 0) >= 1000 * _MIN_SECONDS for fetch in fetches):
         return "a shorter fetch wait (such as fetch.max.wait.ms)"
-    return "a faster shutdown, as with a shorter poll timeout,"
+    return "a faster shutdown"

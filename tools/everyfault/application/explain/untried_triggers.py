@@ -30,7 +30,8 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
     Causes that the same option would provoke share one entry. The entry on invented records is the last one, since
     those cases reveal defects that no other case does.
     """
-    withheld = [fault_class for fault_class in FAULTS if fault_class.is_withheld(baseline)]
+    tried = {find_class(injection.fault) for result in results for injection in result.case}
+    withheld = [fault_class for fault_class in FAULTS if fault_class not in tried and fault_class.is_withheld(baseline)]
     triggers_by_fault = {}
     triggers_by_remedy = defaultdict(list)
     for trigger, remedy, is_shown in _list_table_triggers(results, baseline):
@@ -50,15 +51,17 @@ def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iter
         yield Omission.build_shown(text) if is_shown and has_defaults else Omission(text)
     yield from (Omission(f"{trigger} ({remedy})") for trigger, remedy in _list_other_triggers(results, baseline))
     if withheld:
-        yield Omission.build_shown(_describe_withheld_cases(withheld, baseline))
+        text = _describe_withheld_cases(withheld, baseline)
+        yield Omission.build_shown(text) if has_defaults else Omission(text)
 
 
 def _describe_withheld_cases(fault_classes: Sequence[type[DeliveryFault]], baseline: Baseline) -> str:
     condition = "" if baseline.settings.instances == 2 else " (with --instances 2)"
     names = [each.name + (condition if each.needs_second_instance else "") for each in fault_classes]
+    remedy = "add --invent-records" if baseline.settings.named_faults is None else "name them in --faults"
     return (
-        f"the cases with invented records: {', '.join(names)}; add --invent-records if each database "
-        "and API of the service may get such records"
+        f"the cases with invented records: {', '.join(names)}; {remedy} if each database and API of the service may "
+        "get such records"
     )
 
 

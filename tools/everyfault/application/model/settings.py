@@ -133,7 +133,7 @@ class DeliverySettings(NamedTuple):
         return parse_dependencies(self._read_names("dependency"), self.output_http)
 
     def fails_on(self, code: RiskCode, *, meets_condition: bool = False) -> bool:
-        """Whether a risk fails the trial. ``meets_condition`` refers to the risk's entry in ``FAILING_CONDITIONS``."""
+        """Whether a risk fails the trial. ``meets_condition`` says that this trial makes it fail by default."""
         is_named = not {code, ALL_RISKS}.isdisjoint(self._read_codes("fail_on"))
         fails_by_default = code in FAILING_BY_DEFAULT or meets_condition
         return (is_named or fails_by_default) and code not in self._read_codes("accept_risk")

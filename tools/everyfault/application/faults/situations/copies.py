@@ -121,8 +121,7 @@ class Copies(Situation):
     @classmethod
     def is_withheld(cls, baseline: Baseline) -> bool:
         settings = baseline.settings
-        has_defaults = settings.service and settings.named_faults is None
-        return has_defaults and not settings.invent_records and cls.find_obstacle(baseline) is None
+        return settings.service and not settings.invent_records and cls.find_obstacle(baseline) is None
 
     @classmethod
     def describe_untried(cls, baseline: Baseline) -> str | None:
