@@ -249,6 +249,9 @@ class ClusterAdmin(RequestRouter):
         `Verifier` for a valid target and ``None`` for an invalid target, and raises ``ClientError`` if the state is
         inconclusive.
 
+        A broker repeats a forwarded request by itself if it loses the controller's response. So a broker's
+        ``rejection`` is verified even if this client has not retried.
+
         Error codes in ``final`` are not retried. Codes in ``retried_once`` get one retry if there is a verifier.
         ``results_field`` may name a list in the response, whose entries are checked for errors too.
         """
@@ -281,8 +284,11 @@ class ClusterAdmin(RequestRouter):
         try:
             await self._call_with_retries(attempt, final=final_codes, writes=find_written_api(message))
         except AdminError as error:
-            may_be_rejected_repeat = error.code == rejection and error.outcome_unknown
-            if not may_be_rejected_repeat:
+            if error.code != rejection:
+                raise
+            if not error.outcome_unknown:
+                if self._endpoint_type == BROKERS and await _verify_forwarded_change(observation.state, error):
+                    return
                 raise
             # The verification settles the outcome, or raises an error of its own.
             error.outcome_unknown = False
@@ -334,6 +340,19 @@ class ClusterAdmin(RequestRouter):
             return broker_id in state.unregistered_brokers
 
         return verify
+
+
+async def _verify_forwarded_change(observed: Verifier | ClientError | None, rejection: AdminError) -> bool:
+    """Return whether the change was made although a broker has rejected the client's only attempt.
+
+    ``observed`` is as for `_verify_earlier_attempt`. If the state cannot show the outcome, the rejection stands, since
+    it is usually genuine, and gets a note.
+    """
+    try:
+        return await _verify_earlier_attempt(observed, rejection)
+    except OutcomeUnknownError:
+        rejection.note = "a broker also returns this error if it has made the change, and then repeated the request"
+        return False
 
 
 async def _verify_earlier_attempt(observed: Verifier | ClientError | None, rejection: AdminError) -> bool:

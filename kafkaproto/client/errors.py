@@ -17,7 +17,7 @@ class ClientError(KafkaProtoError):
     outcome_unknown = False
     """Whether the call may have made its change: a response was lost, or the leader resigned or timed out."""
     note = ""
-    """A hint about which node the failed address belongs to, and how to reach that node."""
+    """A hint, such as which node the failed address belongs to, and how to reach that node."""
 
     def _describe(self) -> str:
         """Return the message without the note and the warning about the outcome. Subclasses override this."""
