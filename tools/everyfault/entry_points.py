@@ -26,6 +26,7 @@ from everyfault.modes import (
     build_settings,
     build_setup,
     list_commands,
+    needs_stdout,
     run_trial,
 )
 from everyfault.process.client_under_test import ClientUnderTest, Command, Function
@@ -52,7 +53,7 @@ if TYPE_CHECKING:
         repeat: int
         pairs: int
         fail_fast: bool
-        compare_output: bool
+        compare_output: bool | None
         setup: Callable[[Any], object] | Sequence[str]
         exactly_once: bool
         input: str | PathLike[str]
@@ -112,7 +113,8 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
 
     ``faults``, ``timeout``, ``jobs``, ``repeat`` and ``pairs`` are as on the command line. Use ``jobs=1`` for a
     function that can't run in several threads. ``setup`` is a function of the same kind as ``function``. The setup runs
-    once, and every run starts with its changes. ``compare_output`` also judges the function's return value.
+    once, and every run starts with its changes. The output of a function is its return value.
+    ``compare_output=True`` stands for ``--compare-output``, and ``False`` for ``--no-compare-output``.
     ``fail_fast`` ends the trial after the first wrong case, and allows only one invocation of a function at a time.
 
     All other options configure the mock cluster. Without ``nodes``, the cluster has three nodes with the given
@@ -125,7 +127,7 @@ def every_fault(function: Callable[[Any], object] | Sequence[str], **options: Un
     default or that ``fail_on`` names, except for those of ``accept_risk``.
 
     Raises `OptionError`, a ValueError, for a bad option, and `BaselineFailedError` if the function fails without any
-    fault. With real brokers, `BaselineFailedError` is also raised if no case is wrong, but no fault triggered or the
+    fault. `BaselineFailedError` is also raised if no case is wrong, but no fault triggered, or with real brokers the
     cluster failed.
 
     Raises TimeoutError if the cluster is still changing 10 s after an election was due.
@@ -166,8 +168,7 @@ async def _run_with_keywords(function: Callable[[Any], object] | Sequence[str], 
     remaining_options = add_real_brokers(remaining_options, runner_options)
     given_options = mock_options(remaining_options)
     settings = build_settings(runner_options, given_options)
-    keeps_stdout = runner_options.get("compare_output", False)
-    build_command = partial(build_client, options=given_options, keeps_stdout=keeps_stdout)
+    build_command = partial(build_client, options=given_options, keeps_stdout=needs_stdout(settings))
     client = _build_client("function", function, build_command)
     setup_client = None
     if setup is not None:

@@ -12,6 +12,7 @@ from everyfault.application.faults.syntax import check_admin_faults, check_call_
 from everyfault.application.model.settings import COMMAND_SETTINGS, DeliverySettings
 from everyfault.application.subject.application import build_command, has_own_state
 from everyfault.cases.errors import BaselineFailedError
+from everyfault.cases.fault_specs import reject_item_error
 from everyfault.cases.limits import check_minimums
 from everyfault.process.client_under_test import ClientUnderTest, Command
 from everyfault.process.commands import parse_command
@@ -65,9 +66,15 @@ def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
     settings = DeliverySettings(**{name: values[name] for name in DeliverySettings._fields})
     settings.check()
     if settings.named_faults is not None:
+        reject_item_error(settings.named_faults)
         check_delivery_faults(settings.named_faults, is_service=settings.service, instances=settings.instances)
         check_call_faults(settings.named_faults, settings.list_dependencies())
     return settings
+
+
+def needs_stdout(settings: AnySettings) -> bool:
+    """Whether the client's standard output must be captured apart from its standard error, for a comparison."""
+    return isinstance(settings, AdminSettings) and settings.compare_output is not False
 
 
 def build_setup(value: str | Sequence[str], client: ClientUnderTest, settings: AnySettings) -> Command:

@@ -84,16 +84,17 @@ def _add_to_summary(text: str, test: pytest.Item) -> None:
 def _warn(text: str) -> None:
     """Issue a warning that points at the line of the test.
 
-    A warning about ``stale-read`` is never raised as an exception, even if a filter turns warnings into errors, since
-    that fault fails a test only if ``faults`` names it.
+    A warning about ``stale-read`` or ``drop=after@Envelope`` is never raised as an exception, even if a filter turns
+    warnings into errors, since such a failure counts only if ``faults`` names the fault.
     """
+    from everyfault.cases.fault_specs import LOST_ENVELOPE
     from mockcontroller.options.faults import STALE_READ
 
     with warnings.catch_warnings():
         try:
             warnings.warn(text, stacklevel=4)
         except UserWarning:
-            if not text.startswith(STALE_READ):
+            if not text.startswith((STALE_READ, LOST_ENVELOPE)):
                 raise
             warnings.simplefilter("always")
             warnings.warn(text, stacklevel=4)

@@ -35,7 +35,7 @@ def format_arguments(keywords: Mapping[str, object]) -> Iterator[str]:
         option = OPTIONS.get(name)
         if value is True:
             yield flag(name)
-        elif value is False and option is not None and option.type is YES_OR_NO:
+        elif value is False and (name == "compare_output" or (option is not None and option.type is YES_OR_NO)):
             yield flag(f"no_{name}")
         elif value is None or value is False:
             continue

@@ -87,8 +87,11 @@ def _list_4_4_commands(behaviour: str) -> Mapping[str, str]:
 
 def _list_own_trials() -> Iterator[Trial]:
     options_by_command = {ALTER_CONFIG: "", **_list_4_4_commands("patched")}
-    for command, options in options_by_command.items():
-        yield Trial(client="this project", label=command, command=shlex.split(command), options=options)
+    # Only a write through a broker travels in an Envelope.
+    for client, bootstrap in (("this project", BOOTSTRAP_CONTROLLER), ("this project at a broker", BOOTSTRAP_SERVER)):
+        for controller_command, options in options_by_command.items():
+            command = controller_command.replace(BOOTSTRAP_CONTROLLER, bootstrap)
+            yield Trial(client=client, label=command, command=shlex.split(command), options=options)
 
 
 def _list_library_trials(directory: Path) -> Iterator[Trial]:

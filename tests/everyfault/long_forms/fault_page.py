@@ -11,7 +11,7 @@ from tests.support.paths import ROOT
 
 PAGE_PATH = ROOT / "docs/dev/client-fault-results.md"
 
-_SUMMARY_TITLES = ("Client", "Command", "Cases", "Wrong")
+_SUMMARY_TITLES = ("Client", "Command", "Cases", "Wrong", "Warnings")
 _FAILURE_TITLES = ("Client", "Command", "Outcome", "Cases")
 _OUTCOME_DESCRIPTIONS = {
     "clean-failure": "fails and changes nothing, though the fault is transient",
@@ -19,6 +19,7 @@ _OUTCOME_DESCRIPTIONS = {
     "false-success": "wrongly reports success",
     "half-done": "fails after a partial change",
     "hung": "hangs",
+    "wrong-output": "succeeds with incomplete output",
 }
 _OPTION_WITH_VALUE = re.compile(r" --(?!create|alter|unregister)\S+ (?!--)\S+")
 """Matches `` --name value``, except for the flags that name a command's action."""
@@ -44,6 +45,8 @@ class Report(TypedDict):
     """The JSON of ``every-fault``. ``wrong`` counts the cases that the client mishandled."""
 
     cases: list[FaultCase]
+    advisories: list[FaultCase]
+    """The further cases, whose failures are only warnings."""
     wrong: int
 
 
@@ -58,14 +61,18 @@ class Trial(NamedTuple):
 
 def update_page(results: Sequence[tuple[Trial, Report]]) -> None:
     """Replace the rows of the page's tables."""
-    summary_rows = [
-        (trial.client, _format_command(trial), str(len(report["cases"])), str(report["wrong"]))
-        for trial, report in results
-    ]
+    summary_rows = [(trial.client, _format_command(trial), *_format_counts(report)) for trial, report in results]
     failure_rows = [row for trial, report in results for row in _format_failure_rows(trial, report)]
     summary = format_table(_SUMMARY_TITLES, summary_rows)
     failures = format_table(_FAILURE_TITLES, failure_rows)
     replace_generated_text(PAGE_PATH, "failure-points", f"## Results\n\n{summary}\n## What goes wrong\n\n{failures}")
+
+
+def _format_counts(report: Report) -> Iterator[str]:
+    """Yield the numbers of all cases, of the wrong ones, and of those that only warn."""
+    yield str(len(report["cases"]) + len(report["advisories"]))
+    yield str(report["wrong"])
+    yield str(sum(not case["right"] for case in report["advisories"]))
 
 
 def _format_command(trial: Trial, *, short: bool = False) -> str:
@@ -92,10 +99,10 @@ def _format_failure_point(case: FaultCase) -> str:
 def _format_failure_rows(trial: Trial, report: Report) -> Iterator[Sequence[str]]:
     """Yield a row for each wrong outcome, with the failure points that cause it."""
     cases_by_outcome: dict[str, list[FaultCase]] = {}
-    for case in report["cases"]:
-        if not case["right"]:
-            outcome = _describe_outcome(case)
-            cases_by_outcome.setdefault(outcome, []).append(case)
+    for prefix, cases in (("", report["cases"]), ("warning: ", report["advisories"])):
+        for case in cases:
+            if not case["right"]:
+                cases_by_outcome.setdefault(prefix + _describe_outcome(case), []).append(case)
     for outcome, cases in cases_by_outcome.items():
         points = map(_format_failure_point, cases)
         yield trial.client, _format_command(trial, short=True), outcome, ", ".join(points)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from itertools import count
 from typing import TYPE_CHECKING
 
+from everyfault.admin.item_errors import choose_item
+from everyfault.cases.item_writes import ITEM_ERROR, ITEM_WRITES
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
@@ -12,8 +14,8 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
 
 
-def build_fault(injection: Injection) -> Fault:
-    """Return the fault for one run.
+def build_fault(injection: Injection, misses: int = 0) -> Fault:
+    """Return the fault for one run. ``misses`` is the number of the case's earlier runs that were ``not-met``.
 
     A point is numbered among all requests of its API, but the ``skip`` of an error counts only those that can carry
     it. So an error gets a predicate that counts them all. If the point cannot carry the error, the fault never
@@ -22,9 +24,17 @@ def build_fault(injection: Injection) -> Fault:
     if "error" not in injection.words:
         return Fault(injection.words)
     ordinals = count(1)
+    needs_item = injection.fault == ITEM_ERROR and not ITEM_WRITES[injection.point.api].is_atomic
 
-    def from_point_on(_: ReceivedRequest) -> bool:
-        return next(ordinals) == injection.point.nth or fault.hits > 0
+    def from_point_on(request: ReceivedRequest) -> bool:
+        if next(ordinals) != injection.point.nth:
+            return fault.hits > 0
+        if needs_item:
+            # Only the request itself shows which items it has in this run.
+            parameters["item"] = choose_item(request, misses)
+            return parameters["item"] is not None
+        return True
 
-    fault: Fault = Fault({**injection.words, "skip": 0, "where": from_point_on})
+    parameters = {**injection.words, "skip": 0, "where": from_point_on}
+    fault: Fault = Fault(parameters)
     return fault

@@ -29,7 +29,7 @@ class ClientRun(NamedTuple):
 class ClientRunner:
     """Runs one client, for at most ``timeout`` seconds each time."""
 
-    def __init__(self, client: ClientUnderTest, timeout: float, *, compare_output: bool) -> None:
+    def __init__(self, client: ClientUnderTest, timeout: float, *, compare_output: bool | None) -> None:
         self._client = client
         self._timeout = timeout
         self._compare_output = compare_output
@@ -47,11 +47,13 @@ class ClientRunner:
         requests = list(cluster.received)
         await wait_until_idle(cluster.cluster)
         after = capture_state(cluster.cluster, base, [*earlier, *requests])
-        output_lines = _read_output(result, cluster.cluster) if self._compare_output else []
-        return ClientRun(result, requests, before, after, output_lines)
+        return ClientRun(result, requests, before, after, self._read_output(result, cluster.cluster))
 
-
-def _read_output(result: ClientResult, cluster: Cluster) -> list[str]:
-    text = result.value if isinstance(result.value, str) else pprint.pformat(result.value)
-    ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
-    return normalize_output(text, ports)
+    def _read_output(self, result: ClientResult, cluster: Cluster) -> list[str]:
+        if self._compare_output is False:
+            return []
+        # For stable lines, each element gets its own line, so that one that varies does not take others with it.
+        width = 80 if self._compare_output else 1
+        text = result.value if isinstance(result.value, str) else pprint.pformat(result.value, width=width)
+        ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
+        return normalize_output(text, ports)

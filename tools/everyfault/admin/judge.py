@@ -6,15 +6,18 @@ test.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections import Counter
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from everyfault.admin.cluster_state import Comparison, State, omit_partitions, wait_until_fenced
 from everyfault.admin.offline_partitions import list_offline_partitions
-from everyfault.admin.output_comparison import OutputComparison
+from everyfault.admin.output_comparison import OutputComparison, StableLines
 from everyfault.cases.broker_apis import LEADER_APIS
+from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.outcomes import Outcome
 from everyfault.report.results import Result
+from kafkaproto.common.wording import format_count
 from mockcontroller.embedded.json_views import request_shape
 
 if TYPE_CHECKING:
@@ -23,16 +26,21 @@ if TYPE_CHECKING:
     from everyfault.process.client_under_test import AnyCluster
     from mockcontroller.node.cluster import Cluster
 
+_FAILURES = frozenset({Outcome.CLEAN_FAILURE, Outcome.HALF_DONE, Outcome.FALSE_FAILURE})
+
 
 class Judge:
     """Classifies the runs with faults.
 
     ``first`` and ``second`` are the runs without faults. Some verdicts need another run of the ``client``.
+    ``compare_output`` is as in `AdminSettings`.
     """
 
-    def __init__(self, client: ClientRunner, first: ClientRun, second: ClientRun) -> None:
+    def __init__(self, client: ClientRunner, first: ClientRun, second: ClientRun, compare_output: bool | None) -> None:
         self.comparison = Comparison(first.after, second.after)
-        self.outputs = OutputComparison(first.output_lines, second.output_lines)
+        comparison_class = OutputComparison if compare_output else StableLines
+        self.outputs = comparison_class(first.output_lines, second.output_lines)
+        self._compare_output = compare_output
         self._client = client
         self._initial_state = first.before
         self._expected_state = first.after
@@ -44,6 +52,31 @@ class Judge:
     def changes_state(self) -> bool:
         """Whether the client changes the cluster when no fault interferes."""
         return not self.comparison.are_equal(self._initial_state, self._expected_state)
+
+    def compares_output(self, case: Case) -> bool:
+        """Whether the output is judged in this case.
+
+        By default it is judged only if neither the client nor the faults change the cluster, since a correct client
+        then has the same to say as without faults.
+        """
+        if self._compare_output is not None:
+            return self._compare_output
+        return not self.changes_state and all(injection.only_drops for injection in case)
+
+    def describe_output_limits(self, cases: Sequence[Case]) -> Iterator[str]:
+        """Yield a sentence on what the default comparison leaves unjudged, if it applies to any of these cases."""
+        if not isinstance(self.outputs, StableLines) or not self.has_output or not self.judges_output(cases):
+            return
+        text = "the client changes no state; its output was judged only after a lost request or response"
+        if count := self.outputs.unstable_count:
+            text += f", without {format_count(count, 'line')} that the runs without faults do not share"
+        yield f"{text}, and ignoring numbers; see --compare-output and --no-compare-output"
+
+    def judges_output(self, cases: Sequence[Case]) -> bool:
+        """Whether the output is judged in any of these cases. Without a stable line, the default cannot judge it."""
+        if isinstance(self.outputs, StableLines) and self.outputs.is_empty and self.has_output:
+            return False
+        return any(map(self.compares_output, cases))
 
     async def judge(self, case: Case, cluster: AnyCluster, run: ClientRun, *, all_triggered: bool) -> Result:
         """Return the result of one run. The case's faults must have been removed from the cluster."""
@@ -63,12 +96,27 @@ class Judge:
             difference=difference,
         )
         if outcome is Outcome.SAME:
-            return await self._judge_output(cluster, run, result)
+            if self.compares_output(case):
+                result = await self._judge_output(cluster, run, result)
+            is_untested = result.right and self._has_rejected_idle_item(case, run)
+            return result._replace(outcome=Outcome.NOT_MET) if is_untested else result
         # No retry overcomes a permanent fault, so the client is right to fail without changing anything.
         is_correct_failure = outcome is Outcome.CLEAN_FAILURE and is_permanent
-        if outcome is Outcome.NOT_MET or is_correct_failure:
+        # Kafka applies the other items of the request, so the client cannot avoid a partial change.
+        reports_item = outcome in _FAILURES and any(injection.rejects_item for injection in case)
+        if outcome is Outcome.NOT_MET or is_correct_failure or reports_item:
             return result
         return await self._judge_failure(cluster, run, result, killed=killed)
+
+    def _has_rejected_idle_item(self, case: Case, run: ClientRun) -> bool:
+        """Whether ``item-error`` has hit an item that changes nothing, given that the run has the expected state.
+
+        That is so if the client has not repeated the write. The run then does not show whether it noticed the error.
+        """
+        sent = Counter(request.api for request in run.requests)
+        usual = Counter(request.api for request in self._baseline_requests)
+        apis = [injection.point.api for injection in case if injection.fault == ITEM_ERROR]
+        return any(sent[api] <= usual[api] for api in apis)
 
     async def _judge_output(self, cluster: AnyCluster, run: ClientRun, result: Result) -> Result:
         """Return ``result`` if the client's output is correct, or else a copy with the outcome ``wrong-output``.
@@ -85,7 +133,7 @@ class Judge:
             # output as the judged run. So such a rerun is no reference.
             is_reference = rerun.result.exit == 0 and _got_response(rerun)
             if is_reference:
-                comparison = OutputComparison(*self.outputs.references, rerun.output_lines)
+                comparison = type(self.outputs)(*self.outputs.references, rerun.output_lines)
                 if comparison.matches(run.output_lines):
                     return result
         difference = self.outputs.difference(run.output_lines)

@@ -5,8 +5,10 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
+from functools import reduce
+from operator import and_
 
-from everyfault.process.client_output import strip_control_codes
+from everyfault.process.client_output import shorten_line, strip_control_codes
 from everyfault.process.secrets import hide_secrets
 
 # Kafka prints a UUID as 22 characters of base64, of which the last encodes only two bits. The pattern requires a
@@ -18,6 +20,8 @@ _TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
 _EPOCH_MILLISECONDS = r"\b1\d{12}\b"
 _OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
+_TOKEN = re.compile(r"(?P<word>[^\W\d]+)|\d\w*(?:[.,:]\d\w*)*|\*")
+"""Matches a word, a number with its unit, or an asterisk of `normalize_output`."""
 
 _Place = tuple[tuple[str, ...], int]
 """Identifies a number across runs: the texts around the numbers of its line, and its position among those numbers."""
@@ -33,6 +37,48 @@ def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
     varying = "|".join([_UUID, _TIME_OF_DAY, _EPOCH_MILLISECONDS, _OBJECT_ADDRESS, *port_patterns])
     lines = re.sub(varying, "*", strip_control_codes(text)).splitlines()
     return sorted(" ".join(line.split()) for line in lines if line.strip())
+
+
+class StableLines:
+    """Requires the lines that all references have, and allows any others.
+
+    Lines are equal if they have the same words and equally many numbers. The order of the words and the punctuation
+    are ignored, since a set can be printed in the same order in all references by chance.
+    """
+
+    def __init__(self, *references: Sequence[str]) -> None:
+        """Learn the stable lines from the normalized outputs of runs without faults."""
+        self.references = references
+        first, *others = map(_count_lines, references)
+        self._stable = reduce(and_, others, first)
+        self.is_empty = not self._stable
+        self.unstable_count = (first - self._stable).total()
+        """The number of lines of the first reference that are not required."""
+
+    def matches(self, lines: Sequence[str]) -> bool:
+        """Whether ``lines`` include every stable line."""
+        return self._stable <= _count_lines(lines)
+
+    def difference(self, lines: Sequence[str]) -> list[str]:
+        """Return a message for each stable line that ``lines`` lack."""
+        missing = self._stable - _count_lines(lines)
+        printed = set(lines)
+        messages = []
+        # Of several lines that differ only in numbers, name those that were not printed.
+        for line in sorted(self.references[0], key=printed.__contains__):
+            if missing[tokens := _tokenize(line)] > 0:
+                missing[tokens] -= 1
+                messages.append(f"missing output: {shorten_line(hide_secrets(line))}")
+        return messages
+
+
+def _tokenize(line: str) -> tuple[str, ...]:
+    """Return the sorted words of a line, with an empty string for each number."""
+    return tuple(sorted(match["word"] or "" for match in _TOKEN.finditer(line)))
+
+
+def _count_lines(lines: Sequence[str]) -> Counter[tuple[str, ...]]:
+    return Counter(filter(None, map(_tokenize, lines)))
 
 
 class OutputComparison:

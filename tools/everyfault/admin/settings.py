@@ -19,8 +19,8 @@ class AdminSettings(NamedTuple):
     """The minimum number of runs of each case."""
     pairs: int = 0
     """The number of additional, randomly chosen cases with two faults."""
-    compare_output: bool = False
-    """Whether the client's output is judged too."""
+    compare_output: bool | None = None
+    """Whether the client's output is judged. With ``None``, only the stable lines of a read-only client are."""
     fail_fast: bool = False
     """Whether the first wrong case ends the trial."""
 

@@ -6,6 +6,7 @@ test. The *baseline* is the two runs without faults.
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator, Mapping, Sequence
 from contextlib import asynccontextmanager
 from functools import partial
@@ -16,6 +17,8 @@ import trio
 from everyfault.admin.case_faults import build_fault
 from everyfault.admin.client_runs import ClientRun, ClientRunner
 from everyfault.admin.cluster_state import wait_until_idle
+from everyfault.admin.envelope_cases import ENVELOPE_API, build_envelope_cases, map_envelopes, warn_of_false_failures
+from everyfault.admin.item_errors import select_item_writes
 from everyfault.admin.judge import Judge
 from everyfault.admin.offline_partitions import list_offline_partitions, move_partitions
 from everyfault.admin.settings import AdminSettings
@@ -27,10 +30,12 @@ from everyfault.admin.stale_cases import (
     warn_of_late_reads,
     warn_of_omitted_advisories,
 )
-from everyfault.cases.errors import BaselineFailedError
+from everyfault.cases.errors import NOTHING_TRIGGERED, BaselineFailedError
 from everyfault.cases.fault_specs import DEFAULT_FAULTS, FaultSpec, build_cases
+from everyfault.cases.item_writes import ITEM_ERROR
+from everyfault.cases.outcomes import Outcome
 from everyfault.cases.pairs import sample_pairs
-from everyfault.cases.points import BaselineRequest, Case, Point, number_requests
+from everyfault.cases.points import BaselineRequest, Case, format_case, number_requests
 from everyfault.process.client_result import check_success, format_failure
 from everyfault.process.client_under_test import AsyncLibraryError, Command
 from everyfault.report.case_runs import CaseRuns
@@ -45,7 +50,6 @@ from kafkaproto.protocol.frames import Request
 from mockcontroller.embedded.start import plan_of_any
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
-from mockcontroller.options.api_names import is_forwarded
 
 if TYPE_CHECKING:
     from everyfault.process.client_under_test import AnyCluster, ClientUnderTest
@@ -136,14 +140,22 @@ class _Trial:
         self._slots = Slots(jobs if may_overlap else 1, client.most_waiting)
         self._monitor = monitor
         self._start_time = trio.current_time()
+        self._envelope_cases: list[Case] = []
+        """The default cases in which a false failure is only a warning."""
+        self._misses: Counter[str] = Counter()
+        """By the name of a case, the number of its runs that were ``not-met``."""
 
     async def run(self) -> Report:
         """Run the baseline, and then all cases concurrently."""
         self._monitor.show_stage("without faults")
-        requests, judge = await _retry_in_other_library(self._run_baseline)
+        requests, item_writes, judge = await _retry_in_other_library(self._run_baseline)
         cases = build_cases(self._settings.faults or DEFAULT_FAULTS, requests, partial(_select_requests, requests))
         if self._settings.pairs:
             cases += sample_pairs(cases, self._settings.pairs, self._plan.seed)
+        if not self._settings.faults:
+            self._envelope_cases = build_envelope_cases(requests)
+            cases += [(injection,) for injection in FaultSpec.parse(ITEM_ERROR).iter_injections(item_writes)]
+            cases += self._envelope_cases
         check_stale_cases(cases, requests, self._settings.timeout)
         runs = CaseRuns(cases, self._monitor, repeat=self._settings.repeat, fail_fast=self._settings.fail_fast)
         advisory_cases = [] if self._settings.faults else build_advisory_cases(requests)
@@ -165,23 +177,28 @@ class _Trial:
     def _build_report(
         self, requests: Sequence[BaselineRequest], judge: Judge, runs: CaseRuns, advisories: CaseRuns
     ) -> Report:
+        false_failures = [result for result in runs.results if result.is_warning]
+        is_untested = not runs.not_run and all(result.outcome is Outcome.NOT_MET for result in runs.results)
         warnings = [
             *self._list_warnings(),
             *_warn_of_unmatched_faults(self._settings.faults or "", requests),
+            *warn_of_false_failures(false_failures),
             *warn_of_advisories(advisories.results),
             *warn_of_omitted_advisories(advisories.not_run),
             *warn_of_late_reads([*runs.results, *advisories.results], requests),
         ]
         return Report(
             points=[request.point for request in requests],
-            results=runs.results,
+            results=[result for result in runs.results if not result.is_warning],
             seconds=trio.current_time() - self._start_time,
             changes_state=judge.changes_state,
-            compares_output=self._settings.compare_output,
+            compares_output=judge.judges_output(runs.cases),
             has_output=judge.has_output,
             warnings=warnings,
-            advisories=advisories.results,
+            error=NOTHING_TRIGGERED if is_untested else None,
+            advisories=[*false_failures, *advisories.results],
             not_run=runs.not_run,
+            output_limits=list(judge.describe_output_limits(runs.cases)),
         )
 
     def _list_warnings(self) -> list[str]:
@@ -189,8 +206,12 @@ class _Trial:
         unreplaced = sorted(client.run_placeholders) if isinstance(client, Command) else []
         return [f"{placeholder} was passed as it is, since it needs --real-brokers" for placeholder in unreplaced]
 
-    async def _run_baseline(self) -> tuple[list[BaselineRequest], Judge]:
-        """Run the client twice without faults. Returns its requests, and the judge that compares with these runs."""
+    async def _run_baseline(self) -> tuple[list[BaselineRequest], list[BaselineRequest], Judge]:
+        """Run the client twice without faults.
+
+        Returns its requests, those of them that get ``item-error`` by default, and the judge that compares with these
+        runs.
+        """
         runs: list[ClientRun] = []
         requests: list[BaselineRequest] = []
         # The second run shows which fields and output differ even without a fault, so that the judge ignores them.
@@ -201,7 +222,7 @@ class _Trial:
                 requests = await _describe_baseline(cluster.cluster, run.requests)
             runs.append(run)
         first, second = runs
-        judge = Judge(self._runner, first, second)
+        judge = Judge(self._runner, first, second, self._settings.compare_output)
         if not judge.comparison.are_equal(first.after, second.after):
             lines = "\n".join(judge.comparison.difference(second.after, first.after))
             raise BaselineFailedError(f"without any fault, two runs left different states:\n{lines}")
@@ -209,7 +230,8 @@ class _Trial:
             raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
         if not requests:
             raise BaselineFailedError(format_failure("it sent no request to the cluster", second.result))
-        return requests, judge
+        item_points = select_item_writes(second.requests)
+        return requests, [request for request in requests if request.point in item_points], judge
 
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:
         """Run and judge a case once.
@@ -222,6 +244,10 @@ class _Trial:
             result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
             result = result._replace(stale_count=sum(fault.stale_count for fault in faults))
             survivor_id = min(cluster.cluster.nodes, default=None)
+        if result.outcome is Outcome.NOT_MET:
+            self._misses[format_case(case)] += 1
+        if result.outcome is Outcome.FALSE_FAILURE and case in self._envelope_cases:
+            return result._replace(is_warning=True)
         is_excused_failure = bool(result.offline) and result.exit != 0
         if not is_excused_failure or survivor_id is None:
             return result
@@ -230,7 +256,7 @@ class _Trial:
 
     async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, list[Fault]]:
         """Run the client with the faults of a case, and then remove the faults. Return the run and the faults."""
-        faults = [build_fault(injection) for injection in case]
+        faults = [build_fault(injection, self._misses[format_case(case)]) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
         run = await self._runner.run(cluster)
@@ -279,10 +305,7 @@ class _Trial:
 
 def _select_requests(requests: Sequence[BaselineRequest], spec: FaultSpec) -> Sequence[BaselineRequest]:
     """Return the client's requests, or for a fault at Envelope, the Envelopes in which brokers forward them."""
-    if spec.api != "Envelope":
-        return requests
-    forwarded = [request for request in requests if request.at_broker and is_forwarded(request.point.api)]
-    return [BaselineRequest(Point(spec.api, nth), "NOT_CONTROLLER") for nth in range(1, len(forwarded) + 1)]
+    return list(map_envelopes(requests)) if spec.api == ENVELOPE_API else requests
 
 
 def _warn_of_unmatched_faults(faults: str, requests: Sequence[BaselineRequest]) -> Iterator[str]:

@@ -1,5 +1,7 @@
 """The errors of a trial that cannot judge its client."""
 
+NOTHING_TRIGGERED = "no fault triggered, so nothing was tested"
+
 
 class BaselineFailedError(Exception):
     """The client fails or is not deterministic without faults, so the effect of a fault cannot be judged."""

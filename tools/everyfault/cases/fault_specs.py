@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from typing import Any, Self
 
 from everyfault.cases.broker_apis import TRANSIENT_ERRORS
+from everyfault.cases.item_writes import ITEM_ERROR, ITEM_WRITES
 from everyfault.cases.points import ALL_FAULTS, BaselineRequest, Case, Injection, Point
 from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.api_names import api_keys, is_metadata_write
@@ -18,7 +19,9 @@ from mockcontroller.options.table import suggest_name
 BROKER_ERRORS = "broker-errors"
 """The name of a fault that injects, at each request to a broker, the error that `TRANSIENT_ERRORS` has for its API."""
 DEFAULT_FAULTS = "elect,kill,drop=before,drop=after,error=NOT_CONTROLLER"
-"""The default of ``--faults`` for an admin client."""
+"""The faults that an admin client gets at each request by default."""
+LOST_ENVELOPE = "drop=after@Envelope"
+"""The fault that an admin client gets by default at each write that a broker forwards."""
 BROKER_FAULTS = {api: f"error={error}" for api, error in TRANSIENT_ERRORS.items()}
 UNROUTED_FAULT = "error=COORDINATOR_LOAD_IN_PROGRESS"
 """The fault that `BROKER_ERRORS` injects at an InitProducerId request without a transactional id.
@@ -26,6 +29,8 @@ UNROUTED_FAULT = "error=COORDINATOR_LOAD_IN_PROGRESS"
 A real broker returns this error for such a request while it has no producer ids left.
 """
 
+_PLAIN_NAMES = (BROKER_ERRORS, ITEM_ERROR)
+"""The faults that stand for an error of the mock, and take no parameters."""
 _POINT = re.compile(r"(?P<api>\w+)(?:#(?P<nth>[1-9]\d{0,5}))?")
 
 
@@ -98,21 +103,28 @@ def check_faults(text: str) -> None:
     FaultSpec.parse_all(text)
 
 
+def reject_item_error(text: str) -> None:
+    """Raise `OptionError` if ``--faults`` has `ITEM_ERROR`, which is not for applications."""
+    if any(entry.partition("@")[0].strip() == ITEM_ERROR for entry in re.split("[,+]", text)):
+        raise OptionError(f"--faults {ITEM_ERROR}: applies only to an admin client, so omit --real-brokers")
+
+
 def check_action(fault: str, text: str, other_names: Collection[str] = ()) -> None:
     """Raise `OptionError` unless ``fault`` consists only of actions of the mock and the parameter ``times``.
 
     The error message quotes ``text``, which is the whole entry of ``--faults``. For a misspelled fault, the message may
     suggest one of ``other_names``.
     """
-    if fault == BROKER_ERRORS:
+    if fault in _PLAIN_NAMES:
         return
     parameters = split_parameters(fault)
-    if has_word(fault, BROKER_ERRORS):
-        raise OptionError(f"--faults {text}: {BROKER_ERRORS} takes no parameters")
+    for name in _PLAIN_NAMES:
+        if has_word(fault, name):
+            raise OptionError(f"--faults {text}: {name} takes no parameters")
     if parameters.get("api") == ALL_FAULTS:
         raise OptionError(f"--faults {text}: {ALL_FAULTS} must stand alone, and requires --real-brokers")
     if "api" in parameters:
-        suggestion = suggest_name(parameters["api"], {*ACTIONS, STALE_READ, BROKER_ERRORS, *other_names})
+        suggestion = suggest_name(parameters["api"], {*ACTIONS, STALE_READ, *_PLAIN_NAMES, *other_names})
         raise OptionError(f"--faults {text}: unknown fault {parameters['api']}{suggestion}")
     request_selectors = parse_fault(parameters).keys() - ACTIONS - {"times"}
     if "stale_read" in parameters:
@@ -137,9 +149,13 @@ def select_point(point: Point) -> dict[str, Any]:
 def inject_action(fault: str, request: BaselineRequest) -> list[Injection]:
     """Return a list with the injection of ``fault`` at a request, or an empty list if the fault does not apply there.
 
-    ``fault`` is an action of the mock, or `BROKER_ERRORS`. For example, ``stale-read`` applies only to a write.
+    ``fault`` is an action of the mock, `BROKER_ERRORS` or `ITEM_ERROR`. For example, ``stale-read`` applies only to a
+    write.
     """
     point = request.point
+    if fault == ITEM_ERROR:
+        write = ITEM_WRITES.get(point.api)
+        return [] if write is None else [Injection(fault, point, select_point(point) | {"error": write.error})]
     if fault == BROKER_ERRORS:
         if not request.at_broker or point.api not in BROKER_FAULTS:
             return []

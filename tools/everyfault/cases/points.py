@@ -9,8 +9,10 @@ from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from everyfault.cases.item_writes import ITEM_ERROR
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.options.fault_syntax import parse_fault
+from mockcontroller.options.faults import ACTIONS
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
@@ -97,6 +99,16 @@ class Injection(NamedTuple):
         return error is not None and not ErrorCode[error].retriable
 
     @property
+    def rejects_item(self) -> bool:
+        """Whether the fault is a permanent error for one item of a request, whose other items may succeed."""
+        return self.fault == ITEM_ERROR or (self.is_fatal_error and "item" in self.words)
+
+    @property
+    def only_drops(self) -> bool:
+        """Whether the fault loses a request or a response, and does nothing else."""
+        return self.words.keys() & ACTIONS == {"drop"}
+
+    @property
     def never_ends(self) -> bool:
         """Whether the fault lasts as long as the run."""
         repeats_forever = self.words.get("times", 1) is None and not self.is_stale_read
@@ -109,7 +121,11 @@ class Injection(NamedTuple):
 
         The error that is then injected is the one with which a follower controller rejects a request of this API.
         """
-        return "error" in self.words and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
+        return (
+            "error" in self.words
+            and self.fault != ITEM_ERROR
+            and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
+        )
 
     @property
     def is_stale_read(self) -> bool:

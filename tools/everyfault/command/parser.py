@@ -8,7 +8,8 @@ import textwrap
 from everyfault.application.faults.situations.copies import DEFAULT_RECORDS
 from everyfault.application.faults.syntax import format_defaults, format_names_for_help
 from everyfault.application.model.settings import INPUT_FORMATS, RECORD_PARTS, SERVICE_BROKER_COUNT
-from everyfault.cases.fault_specs import DEFAULT_FAULTS
+from everyfault.cases.fault_specs import DEFAULT_FAULTS, LOST_ENVELOPE
+from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, FAILING_CONDITIONS, RiskCode
 from everyfault.entry_points import USABLE
 from everyfault.modes import SETTING_DEFAULTS
@@ -76,8 +77,8 @@ placeholders in the command:
 exit codes:
   0      all cases passed
   1      a case is wrong, or a risk fails the trial (see --fail-on)
-  2      an option is invalid, the command fails without any fault, or a report cannot be written;
-         with --real-brokers also: no fault triggered, or the cluster failed
+  2      an option is invalid, the command fails without any fault, no fault triggered, or a report cannot be
+         written; with --real-brokers also: the cluster failed
   128+N  signal N interrupted it; the reports have the cases until then
 """
 _BRIEF_WIDTH = 110
@@ -126,12 +127,15 @@ def _describe_faults() -> str:
         "values of --faults": (
             f"The actions of {MOCK_PROGRAM} --fault are faults here too, such as drop=after.",
             "broker-errors injects errors that clients should retry, such as NOT_COORDINATOR.",
+            f"{ITEM_ERROR} rejects one item of an admin client's write, such as a topic, with a permanent error.",
             f"These need real brokers: {format_names_for_help(needs_service=False)}.",
             f"These need --service: {format_names_for_help(needs_service=True)}.",
             "backlog, leader-churn and group-churn invent records, so they run only by name or with --invent-records.",
         ),
         "default faults": (
             f"An admin client gets {DEFAULT_FAULTS.replace(',', ', ')}.",
+            f"It also gets {ITEM_ERROR} once for each kind of write with items.",
+            f"A write through a broker gets {LOST_ENVELOPE}, where a false failure only warns unless --faults is set.",
             "At a broker it also gets stale-read, which only warns unless --faults names it.",
             f"An application gets {format_defaults().replace(',', ', ')}.",
             "It also gets rejected-batch at each topic that it writes, and faults at --dependency and --output-http.",
@@ -298,8 +302,9 @@ def _add_admin_options(parser: argparse.ArgumentParser) -> None:
     group = parser.add_argument_group("run an admin client")
     group.add_argument(
         "--compare-output",
-        action="store_true",
-        help="also compare standard output with that of the runs without faults",
+        action=argparse.BooleanOptionalAction,
+        help="in every case, require the standard output of the runs without faults, or never compare it; default: "
+        "if the command changes nothing, require the stable lines of those runs after a lost request or response",
     )
     group.add_argument(
         "--jobs",

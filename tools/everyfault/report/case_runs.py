@@ -65,7 +65,7 @@ class CaseRuns:
             while needs_run(runs, self._repeat, slow_outcomes=self._slow_outcomes):
                 await trio.lowlevel.checkpoint_if_cancelled()
                 runs.append(await run_once(self.cases[index]))
-                if not all(run.right for run in runs):
+                if any(map(_counts_as_wrong, runs)):
                     self._record_wrong_case(index, combine_runs(runs))
             self._finish_case(index, combine_runs(runs))
 
@@ -82,7 +82,7 @@ class CaseRuns:
     def _finish_case(self, index: int, result: Result) -> None:
         self._results[index] = result
         done, total, wrong = self._progress
-        self._progress = Progress(done + 1, total, wrong if result.right else wrong + 1)
+        self._progress = Progress(done + 1, total, wrong + _counts_as_wrong(result))
         self._monitor.show_case(result, self._progress)
         self._monitor.show_progress(self._progress)
 
@@ -114,6 +114,10 @@ def combine_runs(results: Sequence[Result]) -> Result:
     return worst._replace(wrong=len(failed), tries=len(triggered or results))
 
 
+def _counts_as_wrong(result: Result) -> bool:
+    return not result.right and not result.is_warning
+
+
 def _rank(result: Result) -> int:
-    """Return a sort key that is lower for a worse outcome. All outcomes of an admin client have the same key."""
-    return 0 if result.delivery is None else WORST_FIRST.index(result.outcome)
+    """Return a sort key that is lower for a worse outcome. Of an admin client's runs, only a warning ranks higher."""
+    return result.is_warning if result.delivery is None else WORST_FIRST.index(result.outcome)

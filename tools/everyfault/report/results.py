@@ -10,6 +10,7 @@ import io
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import NO_FAULT, Case, Point, format_case
 from everyfault.cases.risks import UNTESTED_RISKS
@@ -116,6 +117,8 @@ class Result(NamedTuple):
     """With real brokers, a value that is equal for the wrong cases of one trial that have the same cause."""
     printed_lines: Sequence[str] = ()
     """With real brokers, the first error that a wrong run has printed since the fault, or its lines at the fault."""
+    is_warning: bool = False
+    """Whether this is a false failure in a default case at an Envelope, which does not fail the trial."""
 
     @property
     def is_counted(self) -> bool:
@@ -228,7 +231,7 @@ class Report(NamedTuple):
     error: str | None = None
     """Why the trial has no valid verdict, or ``None`` if it has one.
 
-    The trial was interrupted, or with real brokers no fault triggered or the cluster failed.
+    The trial was interrupted, no fault triggered, or with real brokers the cluster failed.
     """
     commands: Mapping[str, str] | None = None
     """By the name of each case, the command that reproduces the case, or ``None`` if the client is a function.
@@ -239,9 +242,9 @@ class Report(NamedTuple):
     coverage: Coverage | None = None
     """With real brokers, the records and topics that were judged, and what was not tried."""
     advisories: Sequence[Result] = ()
-    """The results of the ``stale-read`` cases that run by default. A failure in one of these is only a warning.
+    """The results of the default cases of ``stale-read``, and the false failures in those of ``drop=after@Envelope``.
 
-    These cases are not among ``results``.
+    A failure in one of these is only a warning. These cases are not among ``results``.
     """
     not_run: Sequence[str] = ()
     """The names of the cases that have no result, since the trial has ended early."""
@@ -249,6 +252,8 @@ class Report(NamedTuple):
     """With real brokers, the observations that may be losses, and that only the user can judge."""
     is_function: bool = False
     """Whether the client is a Python function. The report then gives no command-line options to reproduce a case."""
+    output_limits: Sequence[str] = ()
+    """Sentences about the parts of an admin client's output that the default comparison has not judged."""
 
     @property
     def judged(self) -> list[str]:
@@ -281,7 +286,7 @@ class Report(NamedTuple):
     @property
     def notes(self) -> list[str]:
         """Sentences about what was not judged."""
-        notes = list(self.warnings)
+        notes = [*self.warnings, *self.output_limits]
         if not self.changes_state and not self.compares_output:
             notes.append("the client changes no state, so only the exit code was judged; see --compare-output")
         if not self.changes_state and self.compares_output and not self.has_output:
@@ -378,7 +383,9 @@ def describe_result(one: Result) -> str:
     sentence = describe_outcome(one)
     if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
         sentence += ", or changed nothing"
-    if one.outcome is Outcome.NOT_MET and one.delivery is None and any("error" in part.words for part in one.case):
+    if one.outcome is Outcome.NOT_MET and any(injection.fault == ITEM_ERROR for injection in one.case):
+        sentence += ", or the rejected item would have changed nothing"
+    elif one.outcome is Outcome.NOT_MET and one.delivery is None and any("error" in part.words for part in one.case):
         sentence += ", or named no item that can carry the error"
     if one.offline:
         return f"{sentence}, but {OFFLINE_MEANING}: {format_list(one.offline, MAX_SHOWN_ITEMS)}"

@@ -80,7 +80,8 @@ def _render_tables(report: Report) -> Iterator[str]:
 def _list_legend_entries() -> list[_LegendEntry]:
     """Return a legend entry for each result that a case of an admin client can have.
 
-    ``clean-failure`` has two entries, because it passes if no retry could help. The passing entry follows "ok".
+    ``clean-failure`` and ``half-done`` have two entries each, because they pass if no retry could help. The passing
+    entries follow "ok".
     """
     entries = {
         outcome: _LegendEntry(outcome.shown, severity, MEANINGS[outcome]) for outcome, severity in _SEVERITIES.items()
@@ -91,7 +92,11 @@ def _list_legend_entries() -> list[_LegendEntry]:
         severity="passed",
         meaning="it failed and changed nothing, and a retry could not help",
     )
-    return [ok, passing_failure, *entries.values(), _LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING)]
+    passing_part = _LegendEntry(
+        Outcome.HALF_DONE.shown, severity="passed", meaning="it failed since one item was rejected for good"
+    )
+    offline = _LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING)
+    return [ok, passing_failure, passing_part, *entries.values(), offline]
 
 
 def _render_legend() -> str:

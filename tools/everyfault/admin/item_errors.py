@@ -1,0 +1,66 @@
+"""Chooses the requests and the items that the fault ``item-error`` rejects.
+
+The item is chosen while the client runs, and is no part of the case's name. So the fault also reaches a client whose
+topics have random names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Any
+
+from everyfault.cases.item_writes import ITEM_WRITES
+from everyfault.cases.points import Point, number_requests
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.received import ReceivedRequest
+
+_SECRET_FIELDS = frozenset({"configs", "salt", "saltedPassword"})
+"""The fields that a pattern omits, since the mock logs its faults."""
+
+
+def select_item_writes(requests: Sequence[ReceivedRequest]) -> list[Point]:
+    """Return one request for each API of `ITEM_WRITES` that has items to change, in the order of ``requests``.
+
+    The request is the first one without an error, if there is one. A request with an error may have changed nothing,
+    as when a topic already exists.
+    """
+    candidates = {
+        point: request
+        for point, request in zip(number_requests(requests), requests, strict=True)
+        if request.api in ITEM_WRITES and not request.json.get("validateOnly") and any(_iter_patterns(request))
+    }
+    chosen: dict[str, Point] = {}
+    for point in sorted(candidates, key=lambda point: _has_error(candidates[point])):
+        chosen.setdefault(point.api, point)
+    return [point for point in candidates if chosen[point.api] == point]
+
+
+def choose_item(request: ReceivedRequest, misses: int) -> object | None:
+    """Return the mock's pattern for one item of a write, or ``None`` if the write has no items.
+
+    The last item is tried first, since some clients check only the first result. ``misses`` is the number of earlier
+    runs in which the chosen item made no difference. After a miss, the first item is tried, and then the middle one.
+    """
+    patterns = list(_iter_patterns(request))
+    positions = (-1, 0, len(patterns) // 2)
+    return patterns[positions[misses % len(positions)]] if patterns else None
+
+
+def _has_error(request: ReceivedRequest) -> bool:
+    return request.completion is None or request.completion.outcome != "NONE"
+
+
+def _iter_patterns(request: ReceivedRequest) -> Iterator[Any]:
+    """Yield a value of the mock's parameter ``item`` for each item of a write."""
+    arrays = [value for value in request.json.values() if isinstance(value, list)]
+    for element in (element for array in arrays for element in array):
+        if not isinstance(element, dict):
+            yield element
+            continue
+        # A topic that is given by its id has a null name, which the mock fills in before it matches a pattern.
+        pattern = {name: value for name, value in element.items() if value is not None and name not in _SECRET_FIELDS}
+        if ITEM_WRITES[request.api].is_per_partition:
+            yield from ({**pattern, "partitions": [partition]} for partition in element["partitions"])
+        else:
+            yield pattern
