@@ -22,6 +22,11 @@ After a lost response, the retry of a topic change may be rejected because the f
 cluster. The result is success if the log shows the requested change, the server's error if it applied before the call,
 and otherwise ``OutcomeUnknownError``. With ``bootstrap_servers`` it is always ``OutcomeUnknownError``, because a
 broker's metadata may be stale. The server's error is its ``__cause__``.
+
+A broker also repeats a change by itself if it loses the controller's response, and the client sees only the second
+result. The calls that change voters, unregister a broker or delete a credential then verify their outcome. With
+``bootstrap_servers``, the other calls cannot: a topic change or ``unregister_controller`` may be rejected although it
+was made, and ``delete_acls`` may return no ACLs although it has deleted some.
 """
 
 from __future__ import annotations

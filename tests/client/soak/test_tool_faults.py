@@ -12,6 +12,7 @@ from everyfault.cases.fault_specs import DEFAULT_FAULTS
 from everyfault.cases.outcomes import Outcome
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller import every_fault, running_cluster
+from mockcontroller.options.api_names import api_keys
 from tests.client.soak.tool_runner import VIA_BROKER, VIA_CONTROLLER, ToolRunner
 from tests.client.soak.tool_scenarios import CLUSTER_OPTIONS, SCENARIOS, STALE_ID, UNPATCHED_4_2
 
@@ -23,6 +24,7 @@ WRITE_APIS = (
     "UnregisterBroker", "UnregisterController", "ControllerRegistration", "AddRaftVoter", "RemoveRaftVoter",
     "UpdateFeatures", "IncrementalAlterConfigs", "AlterClientQuotas", "AlterUserScramCredentials",
 )  # fmt: skip
+WRITE_KEYS = {api_keys()[api] for api in WRITE_APIS}
 SHORT_FAULTS = ",".join(
     f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in (*WRITE_APIS, "DescribeQuorum#1")
 )
@@ -74,6 +76,32 @@ def test_unverifiable_command_succeeds_or_reports_an_unknown_outcome(tmp_path, n
         # The command failed although its change was made.
         assert run.outcome is Outcome.FALSE_FAILURE
         assert "the outcome is unknown" in run.output
+
+
+@pytest.mark.parametrize("name", [name for name, route in CASES if route == VIA_BROKER])
+def test_command_verifies_a_change_that_the_broker_has_repeated(tmp_path, name):
+    scenario = SCENARIOS[name]
+    seen_requests = set()
+
+    def is_new_write(envelope):
+        """Select the first attempt of each write. A request begins with its API key."""
+        data = envelope.body.request_data
+        is_new = int.from_bytes(data[:2]) in WRITE_KEYS and data not in seen_requests
+        seen_requests.add(data)
+        return is_new
+
+    with running_cluster(**CLUSTER_OPTIONS | scenario.options, broker_listen="127.0.0.1:0") as mock:
+        fault = mock.fault("Envelope", drop="after", where=is_new_write, times=None)
+
+        result = scenario.valid(ToolRunner(mock, VIA_BROKER, tmp_path))
+
+        assert fault.hits
+    if scenario.is_verifiable(VIA_BROKER):
+        assert result.code == 0, result.err
+    else:
+        assert result.code == 1
+        assert "CONTROLLER_ID_NOT_REGISTERED" in result.err
+        assert "if it has made the change, and then repeated the request" in result.err
 
 
 @pytest.mark.parametrize("name", [name for name, route in CASES if route == VIA_BROKER])

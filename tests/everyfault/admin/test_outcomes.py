@@ -167,8 +167,8 @@ async def test_seed_determines_the_random_pairs(autojump_clock: trio.testing.Moc
 
 
 async def test_fault_at_a_request_that_is_never_sent_is_not_counted(autojump_clock: trio.testing.MockClock) -> None:
-    faults = "drop=before@UnregisterController#1+elect@UnregisterController#9"
-    (result,) = (await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, faults=faults)).results
+    faults = "elect@UnregisterController#1,drop=before@UnregisterController#1+elect@UnregisterController#9"
+    _, result = (await aevery_fault(unregister_with_retries, register=STALE_CONTROLLERS, faults=faults)).results
     assert result.outcome == Outcome.NOT_MET
     assert result.right is True
     assert result.tries == MAX_TRIES

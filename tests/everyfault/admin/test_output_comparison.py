@@ -32,8 +32,8 @@ CLIENT_COMMAND = (sys.executable, "-Sc", CLIENT_WITHOUT_EXIT_CODE, "{bootstrap_c
 ARGUMENTS = ("--faults", "delay=0.001,drop=before", "--", *CLIENT_COMMAND)
 
 
-def test_command_that_hides_a_failure_passes_with_a_notice_by_default(tmp_path):
-    plain = run_every_fault("--html", str(tmp_path / "page.html"), *ARGUMENTS)
+def test_command_that_hides_a_failure_passes_with_a_notice_if_the_comparison_is_off(tmp_path):
+    plain = run_every_fault("--no-compare-output", "--html", str(tmp_path / "page.html"), *ARGUMENTS)
     assert plain.returncode == 0
     assert "only the exit code was judged" in plain.stdout
     assert "only the exit code was judged" in (tmp_path / "page.html").read_text()

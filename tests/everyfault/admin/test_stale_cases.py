@@ -43,11 +43,11 @@ def test_default_case_only_warns(tmp_path):
     write_junit(report, tmp_path / "junit.xml", "quota")
 
     form = report.as_json()
-    assert (form["wrong"], len(form["cases"])) == (0, 12)
+    assert (form["wrong"], len(form["cases"])) == (0, 14)
     assert [case["outcome"] for case in form["advisories"]] == ["false-failure"]
     assert form["warnings"][0].startswith(f"{CASE}: it failed although")
     assert "warning" in next(line for line in str(report).splitlines() if line.startswith("AlterClientQuotas#1"))
-    assert (tmp_path / "junit.xml").read_text().count("<testcase") == 12
+    assert (tmp_path / "junit.xml").read_text().count("<testcase") == 14
 
 
 def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):

@@ -6,7 +6,7 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from everyfault.admin.item_errors import choose_item
-from everyfault.cases.item_writes import ITEM_ERROR, ITEM_WRITES
+from everyfault.cases.item_writes import ITEM_WRITES
 from mockcontroller.faults.fault import Fault
 
 if TYPE_CHECKING:
@@ -24,7 +24,7 @@ def build_fault(injection: Injection, misses: int = 0) -> Fault:
     if "error" not in injection.words:
         return Fault(injection.words)
     ordinals = count(1)
-    needs_item = injection.fault == ITEM_ERROR and not ITEM_WRITES[injection.point.api].is_atomic
+    needs_item = injection.rejects_item and not ITEM_WRITES[injection.point.api].is_atomic
 
     def from_point_on(request: ReceivedRequest) -> bool:
         if next(ordinals) != injection.point.nth:

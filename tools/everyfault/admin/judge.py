@@ -14,7 +14,6 @@ from everyfault.admin.cluster_state import Comparison, State, omit_partitions, w
 from everyfault.admin.offline_partitions import list_offline_partitions
 from everyfault.admin.output_comparison import OutputComparison, StableLines
 from everyfault.cases.broker_apis import LEADER_APIS
-from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.outcomes import Outcome
 from everyfault.report.results import Result
 from kafkaproto.common.wording import format_count
@@ -115,7 +114,7 @@ class Judge:
         """
         sent = Counter(request.api for request in run.requests)
         usual = Counter(request.api for request in self._baseline_requests)
-        apis = [injection.point.api for injection in case if injection.fault == ITEM_ERROR]
+        apis = [injection.point.api for injection in case if injection.rejects_item]
         return any(sent[api] <= usual[api] for api in apis)
 
     async def _judge_output(self, cluster: AnyCluster, run: ClientRun, result: Result) -> Result:

@@ -4,7 +4,6 @@ import random
 from collections.abc import Sequence
 
 from everyfault.cases.fault_specs import BROKER_FAULTS, UNROUTED_FAULT, select_point
-from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.points import INPUT_API, Case, Injection, Point, format_case
 from mockcontroller.options.api_names import api_keys
 
@@ -33,7 +32,7 @@ def _fits_retry(first: Injection, other: Injection) -> bool:
     """
     is_at_kafka = first.point.api in api_keys() and other.point.api in api_keys()
     is_unrouted_error = (other.fault, other.point.api) == (UNROUTED_FAULT, "InitProducerId")
-    needs_write = other.is_stale_read or other.fault == ITEM_ERROR
+    needs_write = other.is_stale_read or other.rejects_item
     is_bound = other.is_follower_error or is_unrouted_error or other.reaches_application or needs_write
     if is_bound or not is_at_kafka:
         return other.point.api == first.point.api

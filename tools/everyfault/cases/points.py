@@ -100,8 +100,8 @@ class Injection(NamedTuple):
 
     @property
     def rejects_item(self) -> bool:
-        """Whether the fault is a permanent error for one item of a request, whose other items may succeed."""
-        return self.fault == ITEM_ERROR or (self.is_fatal_error and "item" in self.words)
+        """Whether the fault is ``item-error``, a permanent error for one item of a write."""
+        return self.fault == ITEM_ERROR
 
     @property
     def only_drops(self) -> bool:
@@ -121,11 +121,8 @@ class Injection(NamedTuple):
 
         The error that is then injected is the one with which a follower controller rejects a request of this API.
         """
-        return (
-            "error" in self.words
-            and self.fault != ITEM_ERROR
-            and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
-        )
+        names_error = "error" in self.words and not self.rejects_item
+        return names_error and parse_fault(self.fault).get("error") == "NOT_CONTROLLER"
 
     @property
     def is_stale_read(self) -> bool:

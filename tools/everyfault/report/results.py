@@ -10,7 +10,6 @@ import io
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import NO_FAULT, Case, Point, format_case
 from everyfault.cases.risks import UNTESTED_RISKS
@@ -383,7 +382,7 @@ def describe_result(one: Result) -> str:
     sentence = describe_outcome(one)
     if one.outcome is Outcome.NOT_MET and any(injection.is_stale_read for injection in one.case):
         sentence += ", or changed nothing"
-    if one.outcome is Outcome.NOT_MET and any(injection.fault == ITEM_ERROR for injection in one.case):
+    if one.outcome is Outcome.NOT_MET and any(injection.rejects_item for injection in one.case):
         sentence += ", or the rejected item would have changed nothing"
     elif one.outcome is Outcome.NOT_MET and one.delivery is None and any("error" in part.words for part in one.case):
         sentence += ", or named no item that can carry the error"

@@ -1,0 +1,126 @@
+"""By default, a client that changes nothing must print its stable lines after a lost request or response."""
+
+import itertools
+import shlex
+import uuid
+from contextlib import suppress
+from datetime import UTC, datetime
+
+import pytest
+
+from everyfault.admin.output_comparison import StableLines, normalize_output
+from kafkaproto.client.blocking import AdminClient
+from mockcontroller import every_fault
+from tests.everyfault.admin.test_output_comparison import CLIENT_COMMAND
+from tests.everyfault.broker_clients import BROKER_OPTIONS, get_server
+from tests.support.mocks.requests import send
+
+OPTIONS = {"topic": ["orders:1:3", "payments:1:3"], **BROKER_OPTIONS}
+
+
+def list_topics(mock, *, attempts, log=lambda _: None):
+    """Return the names of the topics, or an empty list if all attempts fail."""
+    for attempt in range(attempts):
+        try:
+            return [topic.name for topic in send(get_server(mock), "Metadata", version=9, topics=None).topics]
+        except Exception as error:
+            log(f"attempt {attempt} failed: {error}")
+    return []
+
+
+def list_once(mock):
+    return list_topics(mock, attempts=1)
+
+
+def test_default_trial_finds_an_empty_list_after_a_lost_request_or_response():
+    report = every_fault(list_once, **OPTIONS)
+
+    assert [(result.name, result.shown) for result in report.wrong] == [
+        ("drop=before@Metadata#1", "wrong-output 3/3"),
+        ("drop=after@Metadata#1", "wrong-output 3/3"),
+    ]
+    assert report.wrong[0].difference == ["missing output: 'payments']", "missing output: ['orders',"]
+    assert report.judged == ["exit-code", "output"]
+    assert "--no-compare-output" in str(report)
+
+
+def test_client_that_retries_may_log_and_vary_its_output():
+    counter = itertools.count()
+
+    def list_and_log(mock):
+        run_number = next(counter)
+        lines = [f"{datetime.now(UTC).isoformat()} listing the topics", f"request {uuid.uuid4().hex}"]
+        names = list_topics(mock, attempts=2, log=lines.append)
+        # The first two runs are those without faults. They agree by chance.
+        is_baseline = run_number < 2
+        lines += [", ".join(sorted(names, reverse=is_baseline)), "took 12ms" if is_baseline else "took 1.5s"]
+        return "\n".join(lines if is_baseline else reversed(lines))
+
+    report = every_fault(list_and_log, **OPTIONS)
+
+    assert not report.wrong, report
+    assert report.judged == ["exit-code", "output"]
+
+
+def test_comparison_can_be_turned_off():
+    report = every_fault(list_once, compare_output=False, **OPTIONS)
+
+    assert not report.wrong
+    assert report.judged == ["exit-code"]
+    assert "only the exit code was judged" in str(report)
+
+
+@pytest.mark.parametrize(("compare_output", "wrong_count"), [(None, 1), (False, 0)])
+def test_command_is_compared_unless_that_is_turned_off(compare_output, wrong_count):
+    report = every_fault(CLIENT_COMMAND, faults="drop=after", compare_output=compare_output)
+
+    assert len(report.wrong) == wrong_count
+    (command,) = report.commands.values()
+    assert ("--no-compare-output" in shlex.split(command)) == (compare_output is False)
+
+
+def test_client_that_changes_the_cluster_is_not_compared():
+    def set_quota_and_list(mock):
+        with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+            admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1})
+        return list_once(mock)
+
+    report = every_fault(set_quota_and_list, faults="drop=after@Metadata", **OPTIONS)
+
+    assert not report.wrong
+    assert report.judged == ["exit-code", "state"]
+
+
+def test_output_is_not_compared_after_a_fault_that_changes_the_cluster():
+    def describe(mock):
+        with suppress(Exception):
+            send(get_server(mock), "Metadata", version=9, topics=None)
+        return "healthy" if len(mock.nodes) == 3 else "degraded"
+
+    assert not every_fault(describe, faults="kill,kill drop=after", **OPTIONS).wrong
+
+
+@pytest.mark.parametrize(
+    ("stable_text", "judged", "note"),
+    [
+        ("", ["exit-code"], "only the exit code was judged"),
+        ("done", ["exit-code", "output"], "without 1 line that the runs without faults do not share"),
+    ],
+)
+def test_report_says_that_varying_lines_were_not_judged(stable_text, judged, note):
+    words = iter(["one", "two", "three"])
+
+    def describe(mock):
+        return f"{next(words)} {list_topics(mock, attempts=2)}\n{stable_text}"
+
+    report = every_fault(describe, faults="drop=after", **OPTIONS)
+
+    assert not report.wrong
+    assert report.judged == judged
+    assert note in str(report)
+
+
+def test_each_of_several_lines_that_differ_only_in_numbers_is_required():
+    lines = normalize_output("topic-1\ntopic-2\ntopic-3", ports=())
+
+    assert StableLines(lines, lines).difference(["topic-1", "topic-3"]) == ["missing output: topic-2"]
