@@ -65,6 +65,7 @@ def assert_survives_every_fault(change, connect):
     report = every_fault(run, **MOCK_OPTIONS)
     assert len(report.results) > 10, "too few faults were injected to prove anything"
     assert not report.wrong, str(report)
+    return report
 
 
 def connect_to_brokers(mock):
@@ -86,4 +87,8 @@ def test_topic_results_from_brokers_are_correct_or_unknown():
 
 @pytest.mark.parametrize("connect", [connect_to_brokers, connect_to_controllers])
 def test_acl_results_are_correct_or_unknown(connect):
-    assert_survives_every_fault(change_acls, connect)
+    report = assert_survives_every_fault(change_acls, connect)
+
+    # If a broker repeats the deletion, its client gets an empty list, and no sign of the repeat.
+    warned_cases = [result.name for result in report.advisories if not result.right]
+    assert warned_cases == (["drop=after@Envelope#2"] if connect is connect_to_brokers else [])

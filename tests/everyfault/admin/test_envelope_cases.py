@@ -60,6 +60,19 @@ def test_partial_change_is_wrong():
     assert [(result.name, result.shown) for result in report.wrong] == [(CASE, "half-done 3/3")]
 
 
+def test_failure_of_a_client_that_undoes_its_changes_is_a_warning_too():
+    def use_temporary_topic(mock):
+        with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+            admin.create_topics("temporary")
+            error = admin.delete_topics("temporary")["temporary"]
+        assert not isinstance(error, AdminError)
+
+    report = every_fault(use_temporary_topic, **OPTIONS)
+
+    assert not list_envelope_results(report.wrong)
+    assert list_envelope_results(report.advisories) == [("drop=after@Envelope#2", "false-failure 3/3")]
+
+
 def test_false_failure_is_wrong_if_the_user_names_the_fault():
     report = every_fault(unregister, faults="drop=after@Envelope", **OPTIONS)
 

@@ -12,7 +12,7 @@ from functools import partial
 from typing import TYPE_CHECKING, cast
 
 from everyfault.cases.fault_specs import LOST_ENVELOPE, FaultSpec
-from everyfault.cases.outcomes import MEANINGS
+from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.cases.points import BaselineRequest, Case, Point
 from everyfault.report.results import Result
 from mockcontroller.options.api_names import api_keys, is_forwarded, is_metadata_write
@@ -48,6 +48,14 @@ def build_envelope_cases(requests: Sequence[BaselineRequest]) -> list[Case]:
 def _carries(api: str, envelope: ReceivedRequest) -> bool:
     """Whether an Envelope has a request of this API. A request begins with its API key."""
     return int.from_bytes(cast("EnvelopeRequest", envelope.body).request_data[:2]) == api_keys()[api]
+
+
+def is_false_failure(result: Result) -> bool:
+    """Whether the client has failed in one of these cases, although the cluster is in the expected state.
+
+    That includes a ``clean-failure`` of a client that undoes its own changes, such as a test with a temporary topic.
+    """
+    return result.outcome in (Outcome.FALSE_FAILURE, Outcome.CLEAN_FAILURE) and not result.difference
 
 
 def warn_of_false_failures(results: Iterable[Result]) -> Iterator[str]:

@@ -17,7 +17,13 @@ import trio
 from everyfault.admin.case_faults import build_fault
 from everyfault.admin.client_runs import ClientRun, ClientRunner
 from everyfault.admin.cluster_state import wait_until_idle
-from everyfault.admin.envelope_cases import ENVELOPE_API, build_envelope_cases, map_envelopes, warn_of_false_failures
+from everyfault.admin.envelope_cases import (
+    ENVELOPE_API,
+    build_envelope_cases,
+    is_false_failure,
+    map_envelopes,
+    warn_of_false_failures,
+)
 from everyfault.admin.item_errors import select_item_writes
 from everyfault.admin.judge import Judge
 from everyfault.admin.offline_partitions import list_offline_partitions, move_partitions
@@ -246,8 +252,8 @@ class _Trial:
             survivor_id = min(cluster.cluster.nodes, default=None)
         if result.outcome is Outcome.NOT_MET:
             self._misses[format_case(case)] += 1
-        if result.outcome is Outcome.FALSE_FAILURE and case in self._envelope_cases:
-            return result._replace(is_warning=True)
+        if case in self._envelope_cases and is_false_failure(result):
+            return result._replace(outcome=Outcome.FALSE_FAILURE, is_warning=True)
         is_excused_failure = bool(result.offline) and result.exit != 0
         if not is_excused_failure or survivor_id is None:
             return result
