@@ -21,6 +21,7 @@ from everyfault.application.selection.samples import APIS_WITH_LAST_REQUEST
 from everyfault.application.verdict.outcome.findings import check_acknowledgements
 from everyfault.application.verdict.reference.output_choice import is_state_topic
 from everyfault.cases.broker_apis import CONSUMER_APIS
+from everyfault.cases.errors import NOTHING_TRIGGERED
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import ALL_FAULTS, Case, format_case, number_requests
 from everyfault.process.placeholders import OUTPUT_TOPIC
@@ -62,7 +63,7 @@ class Summary:
     def build_report(self, results: Sequence[Result], selection: CaseSelection, error: str | None = None) -> Report:
         """Return the report, with ``seconds`` left at 0. ``error`` says why the cases ended early, if they did."""
         if error is None and not any(result.is_counted for result in results):
-            error = "no fault triggered, so nothing was tested"
+            error = NOTHING_TRIGGERED
         account = self._baseline.first
         ledger = account.ledger
         triggers = list(list_untried_triggers(results, self._baseline)) if selection.cases else []
