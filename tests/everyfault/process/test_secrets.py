@@ -227,6 +227,7 @@ def test_authorization_field_of_a_request_is_hidden_but_not_an_id():
         "['password' => '{}']",
         "Map(password -> {}, user -> app)",
         "SIGNING_KEY={}",
+        "/run/secrets/password: {}",
         "basic.auth.user.info={}",
         "<password>{}</password>",
         "GET /x?access_token={}&id=7",

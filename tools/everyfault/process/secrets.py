@@ -31,12 +31,14 @@ _URL_PASSWORD = re.compile(rf"://{USER_AND_PASSWORD}")
 _END_OF_BARE_VALUE = r"""&[\w%\[\].-]+= | </ | \\*+["'](?!\w) | ,\\*+["'] | [,;)}]++(?![^\s"'])"""
 _NAMED_VALUE = re.compile(
     rf"""
+    # A URL before an error message is skipped, since its path may end in a word such as token.
+    :// [\w.:/-]+ :\ |
     (?:
         # A property, a parameter of a query, a field of JSON or a dictionary, a pair in a list, or an element of XML
         {SECRET_WORD} [\w.%\]-]{{0,20}}
         (?: [ \t]*+ (?: =(?!=) >?+ | -> ) | > | \\*+ ["'] \ ? (?: : | => | ,(?= \ ?b?\\*["'] ) ) )
-        # YAML, a header or a log message, but not the end of a URL
-        | (?<! / ) {SECRET_WORD} (?: [.-]? key | _\w{{1,20}} )? [ \t]*+ : (?! : )
+        # YAML, a header or a log message
+        | {SECRET_WORD} (?: [.-]? key | _\w{{1,20}} )? [ \t]*+ : (?! : )
         # An option of a command
         | (?<! [\w-] ) -- [\w.-]{{0,40}} {SECRET_WORD} (?= \ [^-] )
     )
