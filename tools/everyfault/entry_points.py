@@ -26,7 +26,6 @@ from everyfault.modes import (
     build_settings,
     build_setup,
     list_commands,
-    needs_stdout,
     run_trial,
 )
 from everyfault.process.client_under_test import ClientUnderTest, Command, Function
@@ -168,7 +167,7 @@ async def _run_with_keywords(function: Callable[[Any], object] | Sequence[str], 
     remaining_options = add_real_brokers(remaining_options, runner_options)
     given_options = mock_options(remaining_options)
     settings = build_settings(runner_options, given_options)
-    build_command = partial(build_client, options=given_options, keeps_stdout=needs_stdout(settings))
+    build_command = partial(build_client, options=given_options)
     client = _build_client("function", function, build_command)
     setup_client = None
     if setup is not None:

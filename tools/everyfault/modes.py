@@ -59,9 +59,10 @@ def _build_admin_settings(values: Mapping[str, Any]) -> AdminSettings:
 def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
     if values["jobs"] > 1:
         raise OptionError("--jobs: with --real-brokers, the cases share one cluster and run one at a time")
-    if values["compare_output"]:
+    if values["compare_output"] is not None:
+        option = "--compare-output" if values["compare_output"] else "--no-compare-output"
         raise OptionError(
-            "--compare-output: with --real-brokers, the output is compared unless the command has {output_topic}"
+            f"{option}: with --real-brokers, the output is compared unless the command has {{output_topic}}"
         )
     settings = DeliverySettings(**{name: values[name] for name in DeliverySettings._fields})
     settings.check()
@@ -70,11 +71,6 @@ def _build_delivery_settings(values: Mapping[str, Any]) -> DeliverySettings:
         check_delivery_faults(settings.named_faults, is_service=settings.service, instances=settings.instances)
         check_call_faults(settings.named_faults, settings.list_dependencies())
     return settings
-
-
-def needs_stdout(settings: AnySettings) -> bool:
-    """Whether the client's standard output must be captured apart from its standard error, for a comparison."""
-    return isinstance(settings, AdminSettings) and settings.compare_output is not False
 
 
 def build_setup(value: str | Sequence[str], client: ClientUnderTest, settings: AnySettings) -> Command:

@@ -73,13 +73,27 @@ def test_each_kind_of_write_gets_one_case_at_a_request_that_changes_something():
         mock.received.with_completions = True
         reconcile(mock)
 
-        assert list(map(str, select_item_writes(list(mock.received)))) == ["CreateTopics#3", "DeleteTopics#1"]
+        assert list(map(str, select_item_writes(list(mock.received), ""))) == ["CreateTopics#3", "DeleteTopics#1"]
 
 
-def test_another_item_is_rejected_if_the_last_one_changes_nothing():
-    report = every_fault(lambda mock: create_topics(mock, checked=slice(0)), faults=CASE, topic=["c"], **BROKER_OPTIONS)
+def test_item_that_changes_something_is_rejected():
+    def ensure(mock):
+        create_topics(mock, list("abcd"), checked=slice(0))
 
-    assert list_item_results(report) == [(CASE, "false-success 2/2")]
+    report = every_fault(ensure, faults=CASE, topic=list("acd"), **BROKER_OPTIONS)
+
+    assert list_item_results(report) == [(CASE, "false-success 3/3")]
+
+
+def test_default_case_passes_over_a_successful_write_that_changes_nothing():
+    def set_retention(mock, names="ab"):
+        for name in names:
+            resource = {"resource_type": 2, "resource_name": name, "configs": [{"name": "retention.ms", "value": "1"}]}
+            send(mock.bootstrap_server, "IncrementalAlterConfigs", version=1, resources=[resource])
+
+    report = every_fault(set_retention, setup=lambda mock: set_retention(mock, "a"), topic=["a", "b"], **BROKER_OPTIONS)
+
+    assert list_item_results(report) == [("item-error@IncrementalAlterConfigs#2", "false-success 3/3")]
 
 
 def test_case_is_not_met_if_no_item_changes_anything():

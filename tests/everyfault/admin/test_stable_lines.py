@@ -39,7 +39,7 @@ def test_default_trial_finds_an_empty_list_after_a_lost_request_or_response():
         ("drop=before@Metadata#1", "wrong-output 3/3"),
         ("drop=after@Metadata#1", "wrong-output 3/3"),
     ]
-    assert report.wrong[0].difference == ["missing output: 'payments']", "missing output: ['orders',"]
+    assert report.wrong[0].difference == ["missing output: 'orders'", "missing output: 'payments'"]
     assert report.judged == ["exit-code", "output"]
     assert "--no-compare-output" in str(report)
 
@@ -91,6 +91,37 @@ def test_client_that_changes_the_cluster_is_not_compared():
     assert report.judged == ["exit-code", "state"]
 
 
+def test_client_that_undoes_its_own_write_is_not_compared():
+    def probe(mock):
+        with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
+            admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1})
+            admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": None})
+        return list_once(mock)
+
+    report = every_fault(probe, faults="drop=after@Metadata", **OPTIONS)
+
+    assert (report.wrong, report.judged) == ([], ["exit-code"])
+
+
+def test_lists_in_a_returned_dictionary_may_change_their_order_and_grow():
+    def describe(mock):
+        warnings = []
+        names = list_topics(mock, attempts=2, log=warnings.append)
+        return {"checked": sorted(names, reverse=bool(warnings)), "warnings": warnings}
+
+    report = every_fault(describe, faults="drop=after", **OPTIONS)
+
+    assert (report.wrong, report.judged) == ([], ["exit-code", "output"])
+
+
+def test_output_that_is_not_compared_keeps_the_order_of_both_streams():
+    command = ["sh", "-c", 'echo first >&2; "$@"; echo last', "sh", *CLIENT_COMMAND]
+
+    (result,) = every_fault(command, faults="elect").results
+
+    assert (result.output.split()[0], result.output.split()[-1]) == ("first", "last")
+
+
 def test_output_is_not_compared_after_a_fault_that_changes_the_cluster():
     def describe(mock):
         with suppress(Exception):
@@ -103,7 +134,7 @@ def test_output_is_not_compared_after_a_fault_that_changes_the_cluster():
 @pytest.mark.parametrize(
     ("stable_text", "judged", "note"),
     [
-        ("", ["exit-code"], "only the exit code was judged"),
+        ("", ["exit-code"], "share no line of output"),
         ("done", ["exit-code", "output"], "without 1 line that the runs without faults do not share"),
     ],
 )

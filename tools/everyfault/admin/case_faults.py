@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.received import ReceivedRequest
 
 
-def build_fault(injection: Injection, misses: int = 0) -> Fault:
-    """Return the fault for one run. ``misses`` is the number of the case's earlier runs that were ``not-met``.
+def build_fault(injection: Injection, changed_values: str, misses: int) -> Fault:
+    """Return the fault for one run. ``changed_values`` and ``misses`` are as in `choose_item`.
 
     A point is numbered among all requests of its API, but the ``skip`` of an error counts only those that can carry
     it. So an error gets a predicate that counts them all. If the point cannot carry the error, the fault never
@@ -31,7 +31,7 @@ def build_fault(injection: Injection, misses: int = 0) -> Fault:
             return fault.hits > 0
         if needs_item:
             # Only the request itself shows which items it has in this run.
-            parameters["item"] = choose_item(request, misses)
+            parameters["item"] = choose_item(request, changed_values, misses)
             return parameters["item"] is not None
         return True
 

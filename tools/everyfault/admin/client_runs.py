@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
 from everyfault.admin.cluster_state import State, capture_state, wait_until_idle
-from everyfault.admin.output_comparison import normalize_output
+from everyfault.admin.output_comparison import list_elements, normalize_output
 
 if TYPE_CHECKING:
     from everyfault.process.client_result import ClientResult
@@ -34,26 +34,28 @@ class ClientRunner:
         self._timeout = timeout
         self._compare_output = compare_output
 
-    async def run(self, cluster: AnyCluster, earlier: Sequence[ReceivedRequest] = ()) -> ClientRun:
+    async def run(
+        self, cluster: AnyCluster, earlier: Sequence[ReceivedRequest] = (), *, reads_output: bool = False
+    ) -> ClientRun:
         """Run the client, and wait until the cluster is idle.
 
-        ``earlier`` are the requests that a previous run of the client has sent to the same cluster.
+        ``earlier`` are the requests that a previous run of the client has sent to the same cluster. ``reads_output``
+        says that the output will be compared.
         """
         cluster.received.clear()
         cluster.received.with_completions = True
         base = cluster.cluster.raft.image
         before = capture_state(cluster.cluster, base, earlier)
-        result = await self._client.run(cluster, self._timeout)
+        result = await self._client.run(cluster, self._timeout, keeps_stdout=reads_output)
         requests = list(cluster.received)
         await wait_until_idle(cluster.cluster)
         after = capture_state(cluster.cluster, base, [*earlier, *requests])
-        return ClientRun(result, requests, before, after, self._read_output(result, cluster.cluster))
+        output_lines = self._read_output(result, cluster.cluster) if reads_output else []
+        return ClientRun(result, requests, before, after, output_lines)
 
     def _read_output(self, result: ClientResult, cluster: Cluster) -> list[str]:
-        if self._compare_output is False:
-            return []
-        # For stable lines, each element gets its own line, so that one that varies does not take others with it.
-        width = 80 if self._compare_output else 1
-        text = result.value if isinstance(result.value, str) else pprint.pformat(result.value, width=width)
+        text = result.value
+        if not isinstance(text, str):
+            text = pprint.pformat(text) if self._compare_output else "\n".join(list_elements(text))
         ports = [listener.listen.port for listeners in cluster.listeners.values() for listener in listeners]
         return normalize_output(text, ports)

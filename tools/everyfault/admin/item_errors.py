@@ -6,6 +6,7 @@ topics have random names.
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
@@ -19,35 +20,54 @@ _SECRET_FIELDS = frozenset({"configs", "salt", "saltedPassword"})
 """The fields that a pattern omits, since the mock logs its faults."""
 
 
-def select_item_writes(requests: Sequence[ReceivedRequest]) -> list[Point]:
+def select_item_writes(requests: Sequence[ReceivedRequest], changed_values: str) -> list[Point]:
     """Return one request for each API of `ITEM_WRITES` that has items to change, in the order of ``requests``.
 
-    The request is the first one without an error, if there is one. A request with an error may have changed nothing,
-    as when a topic already exists.
+    An ignored error shows only at an item that changes something. So the first request with an item among the
+    ``changed_values`` is preferred, and then the first one without an error.
     """
     candidates = {
         point: request
         for point, request in zip(number_requests(requests), requests, strict=True)
         if request.api in ITEM_WRITES and not request.json.get("validateOnly") and any(_iter_patterns(request))
     }
+
+    def rank(point: Point) -> tuple[bool, bool]:
+        return not _list_changed_items(candidates[point], changed_values), has_error(candidates[point])
+
     chosen: dict[str, Point] = {}
-    for point in sorted(candidates, key=lambda point: _has_error(candidates[point])):
+    for point in sorted(candidates, key=rank):
         chosen.setdefault(point.api, point)
     return [point for point in candidates if chosen[point.api] == point]
 
 
-def choose_item(request: ReceivedRequest, misses: int) -> object | None:
+def choose_item(request: ReceivedRequest, changed_values: str, misses: int) -> object | None:
     """Return the mock's pattern for one item of a write, or ``None`` if the write has no items.
 
+    Items are preferred whose names are in ``changed_values``, the fields of the records that change without faults.
     The last item is tried first, since some clients check only the first result. ``misses`` is the number of earlier
     runs in which the chosen item made no difference. After a miss, the first item is tried, and then the middle one.
     """
-    patterns = list(_iter_patterns(request))
+    patterns = _list_changed_items(request, changed_values) or list(_iter_patterns(request))
     positions = (-1, 0, len(patterns) // 2)
     return patterns[positions[misses % len(positions)]] if patterns else None
 
 
-def _has_error(request: ReceivedRequest) -> bool:
+def _list_changed_items(request: ReceivedRequest, changed_values: str) -> list[Any]:
+    patterns = _iter_patterns(request)
+    return [pattern for pattern in patterns if all(json.dumps(name) in changed_values for name in _iter_names(pattern))]
+
+
+def _iter_names(value: object) -> Iterator[str]:
+    if isinstance(value, str):
+        yield value
+    elif isinstance(value, dict | list):
+        for element in value.values() if isinstance(value, dict) else value:
+            yield from _iter_names(element)
+
+
+def has_error(request: ReceivedRequest) -> bool:
+    """Whether a request got no response, or an error for any item."""
     return request.completion is None or request.completion.outcome != "NONE"
 
 

@@ -11,6 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from everyfault.admin.cluster_state import Comparison, State, omit_partitions, wait_until_fenced
+from everyfault.admin.item_errors import has_error
 from everyfault.admin.offline_partitions import list_offline_partitions
 from everyfault.admin.output_comparison import OutputComparison, StableLines
 from everyfault.cases.broker_apis import LEADER_APIS
@@ -18,6 +19,7 @@ from everyfault.cases.outcomes import Outcome
 from everyfault.report.results import Result
 from kafkaproto.common.wording import format_count
 from mockcontroller.embedded.json_views import request_shape
+from mockcontroller.options.api_names import is_metadata_write
 
 if TYPE_CHECKING:
     from everyfault.admin.client_runs import ClientRun, ClientRunner
@@ -44,6 +46,10 @@ class Judge:
         self._initial_state = first.before
         self._expected_state = first.after
         self._baseline_requests = first.requests
+        self._has_written = any(is_metadata_write(each.api) and not has_error(each) for each in first.requests)
+        changed_records = (first.after - first.before) + (first.before - first.after)
+        self.changed_values = " ".join(value for record in changed_records for _, value in record.fields)
+        """The fields of the records that the client changes without faults, as JSON."""
         # The output of a function that returns nothing is the line "None".
         self.has_output = list(first.output_lines) not in ([], ["None"])
 
@@ -56,15 +62,22 @@ class Judge:
         """Whether the output is judged in this case.
 
         By default it is judged only if neither the client nor the faults change the cluster, since a correct client
-        then has the same to say as without faults.
+        then has the same to say as without faults. A client that undoes its own writes does change the cluster.
         """
         if self._compare_output is not None:
             return self._compare_output
-        return not self.changes_state and all(injection.only_drops for injection in case)
+        return not self.changes_state and not self._has_written and all(injection.only_drops for injection in case)
 
     def describe_output_limits(self, cases: Sequence[Case]) -> Iterator[str]:
         """Yield a sentence on what the default comparison leaves unjudged, if it applies to any of these cases."""
-        if not isinstance(self.outputs, StableLines) or not self.has_output or not self.judges_output(cases):
+        if (
+            not isinstance(self.outputs, StableLines)
+            or not self.has_output
+            or not any(map(self.compares_output, cases))
+        ):
+            return
+        if self.outputs.is_empty:
+            yield "the runs without faults share no line of output; print what varies to standard error"
             return
         text = "the client changes no state; its output was judged only after a lost request or response"
         if count := self.outputs.unstable_count:
@@ -127,7 +140,7 @@ class Judge:
             return result
         if self._can_rerun_as_reference(cluster.cluster):
             await wait_until_fenced(cluster.cluster)
-            rerun = await self._client.run(cluster, earlier=run.requests)
+            rerun = await self._client.run(cluster, earlier=run.requests, reads_output=True)
             # A rerun that reached no node, for example because its bootstrap node is dead, would print the same wrong
             # output as the judged run. So such a rerun is no reference.
             is_reference = rerun.result.exit == 0 and _got_response(rerun)

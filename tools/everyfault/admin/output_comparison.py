@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from functools import reduce
 from operator import and_
 
@@ -37,6 +37,21 @@ def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
     varying = "|".join([_UUID, _TIME_OF_DAY, _EPOCH_MILLISECONDS, _OBJECT_ADDRESS, *port_patterns])
     lines = re.sub(varying, "*", strip_control_codes(text)).splitlines()
     return sorted(" ".join(line.split()) for line in lines if line.strip())
+
+
+def list_elements(value: object, prefix: str = "") -> Iterator[str]:
+    """Yield a line for each element of a function's result, after its keys in any dictionaries.
+
+    An element that varies between runs then does not take the others with it. An empty collection gets no line.
+    """
+    if isinstance(value, Mapping):
+        for key, element in value.items():
+            yield from list_elements(element, f"{prefix}{key}: ")
+    elif isinstance(value, list | tuple | set | frozenset):
+        for element in value:
+            yield from list_elements(element, prefix)
+    else:
+        yield f"{prefix}{value!r}"
 
 
 class StableLines:

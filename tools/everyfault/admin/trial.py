@@ -223,7 +223,7 @@ class _Trial:
         # The second run shows which fields and output differ even without a fault, so that the judge ignores them.
         for _ in range(2):
             async with self._start_cluster() as cluster:
-                run = await self._runner.run(cluster)
+                run = await self._runner.run(cluster, reads_output=self._settings.compare_output is not False)
                 check_success(run.result, "without any fault it")
                 requests = await _describe_baseline(cluster.cluster, run.requests)
             runs.append(run)
@@ -236,7 +236,7 @@ class _Trial:
             raise BaselineFailedError(f"--compare-output: without any fault, two runs had different output:\n{lines}")
         if not requests:
             raise BaselineFailedError(format_failure("it sent no request to the cluster", second.result))
-        item_points = select_item_writes(second.requests)
+        item_points = select_item_writes(second.requests, judge.changed_values)
         return requests, [request for request in requests if request.point in item_points], judge
 
     async def _run_case_once(self, case: Case, judge: Judge) -> Result:
@@ -246,7 +246,7 @@ class _Trial:
         partitions on a surviving broker. If the client fails there too, the case is wrong.
         """
         async with self._start_cluster() as cluster:
-            run, faults = await self._run_with_faults(cluster, case)
+            run, faults = await self._run_with_faults(cluster, case, judge)
             result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
             result = result._replace(stale_count=sum(fault.stale_count for fault in faults))
             survivor_id = min(cluster.cluster.nodes, default=None)
@@ -257,20 +257,22 @@ class _Trial:
         is_excused_failure = bool(result.offline) and result.exit != 0
         if not is_excused_failure or survivor_id is None:
             return result
-        is_own_failure = await self._fails_with_partitions_online(case, result.offline, survivor_id)
+        is_own_failure = await self._fails_with_partitions_online(case, judge, result.offline, survivor_id)
         return result._replace(offline=(), wrong=1) if is_own_failure else result
 
-    async def _run_with_faults(self, cluster: AnyCluster, case: Case) -> tuple[ClientRun, list[Fault]]:
+    async def _run_with_faults(self, cluster: AnyCluster, case: Case, judge: Judge) -> tuple[ClientRun, list[Fault]]:
         """Run the client with the faults of a case, and then remove the faults. Return the run and the faults."""
-        faults = [build_fault(injection, self._misses[format_case(case)]) for injection in case]
+        faults = [build_fault(injection, judge.changed_values, self._misses[format_case(case)]) for injection in case]
         for fault in faults:
             cluster.cluster.faults.add(fault)
-        run = await self._runner.run(cluster)
+        run = await self._runner.run(cluster, reads_output=judge.compares_output(case))
         for fault in faults:
             fault.remove()
         return run, faults
 
-    async def _fails_with_partitions_online(self, case: Case, offline: Sequence[str], survivor_id: int) -> bool:
+    async def _fails_with_partitions_online(
+        self, case: Case, judge: Judge, offline: Sequence[str], survivor_id: int
+    ) -> bool:
         """Whether the client also fails under the case's faults when the ``offline`` partitions stay online.
 
         The partitions are first moved to the broker ``survivor_id``, which the faults do not kill. If the client still
@@ -284,7 +286,7 @@ class _Trial:
         async def fails(faults: Case) -> bool:
             async with self._start_cluster() as cluster:
                 await move_partitions(cluster.cluster, partitions, survivor_id)
-                run, _ = await self._run_with_faults(cluster, faults)
+                run, _ = await self._run_with_faults(cluster, faults, judge)
                 # The client may have put a partition back on the broker that the fault kills.
                 is_offline_again = bool(list_offline_partitions(cluster.cluster, run.requests))
             return run.result.exit != 0 and not is_offline_again

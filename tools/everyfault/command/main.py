@@ -24,7 +24,6 @@ from everyfault.modes import (
     build_settings,
     build_setup,
     list_commands,
-    needs_stdout,
     run_trial,
 )
 from everyfault.process.commands import build_client
@@ -106,7 +105,7 @@ def _build_invocation(option_values: dict[str, Any], command: Sequence[str]) -> 
     option_values = add_real_brokers(option_values, setting_values)
     given_options = mock_options(option_values)
     settings = build_settings(setting_values, given_options)
-    client = build_client(command, given_options, keeps_stdout=needs_stdout(settings))
+    client = build_client(command, given_options)
     setup = None if setup_text is None else build_setup(setup_text, client, settings)
     commands = list_commands(client, setup, settings)
     options = mock_options(add_broker_listener(option_values, commands))

@@ -62,28 +62,28 @@ class ClientUnderTest(Protocol):
         """Create the kind of cluster handle that the client needs, without starting it."""
         ...
 
-    async def run(self, cluster: Any, seconds: float) -> ClientResult:
-        """Run the client once against the cluster, with a timeout of ``seconds``."""
+    async def run(self, cluster: Any, seconds: float, *, keeps_stdout: bool = False) -> ClientResult:
+        """Run the client once against the cluster, with a timeout of ``seconds``.
+
+        With ``keeps_stdout``, a command's standard output is the ``value`` of the result. Its lines then lose their
+        order among those of standard error.
+        """
         ...
 
 
 class Command:
-    """A command, whose placeholders are replaced by the cluster's addresses before each run.
-
-    With ``keeps_stdout``, its standard output is captured separately, as the ``value`` of its result.
-    """
+    """A command, whose placeholders are replaced by the cluster's addresses before each run."""
 
     usual_jobs = os.cpu_count() or 1
     # An idle process needs no CPU, but it still takes memory.
     most_waiting = 6 * usual_jobs
 
-    def __init__(self, words: Sequence[str], *, keeps_stdout: bool = False, needs_address: bool = True) -> None:
+    def __init__(self, words: Sequence[str], *, needs_address: bool = True) -> None:
         """Store the command's arguments.
 
         Raises `OptionError` if ``needs_address`` is true and no argument has a placeholder for the cluster's address.
         """
         self.words = words
-        self._keeps_stdout = keeps_stdout
         placeholders = {match["name"] for argument in words for match in _PLACEHOLDER.finditer(argument)}
         if needs_address and placeholders.isdisjoint(ADDRESSES):
             self.reject_misspelled_address()
@@ -112,12 +112,12 @@ class Command:
         """Create a cluster in this trio run, without starting it."""
         return AsyncMockCluster(plan)
 
-    async def run(self, cluster: AsyncMockCluster, seconds: float) -> ClientResult:
+    async def run(self, cluster: AsyncMockCluster, seconds: float, *, keeps_stdout: bool = False) -> ClientResult:
         """Run the command in its own process group, and kill the rest of that group when the command exits.
 
         Raises `OptionError` if the command cannot start.
         """
-        result = await ClientProcess(seconds).run(self.resolve(cluster), keeps_stdout=self._keeps_stdout)
+        result = await ClientProcess(seconds).run(self.resolve(cluster), keeps_stdout=keeps_stdout)
         await _wait_until_disconnected(cluster)
         return result
 
@@ -151,7 +151,7 @@ class Function:
             return AsyncMockCluster(plan)
         return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
 
-    async def run(self, cluster: AnyCluster, seconds: float) -> ClientResult:
+    async def run(self, cluster: AnyCluster, seconds: float, *, keeps_stdout: bool = False) -> ClientResult:
         """Call the function. After a timeout its thread is abandoned."""
         result = await self._run_once(cluster, seconds)
         was_known = self._is_library_known

@@ -20,10 +20,10 @@ def has_fixed_address(options: Mapping[str, Any]) -> bool:
     return bool(options.get("real_brokers")) and bool(port.strip("0"))
 
 
-def build_client(words: Sequence[str], options: Mapping[str, Any], *, keeps_stdout: bool) -> Command:
+def build_client(words: Sequence[str], options: Mapping[str, Any]) -> Command:
     """Return the command under test. ``options`` are the options of the mock cluster."""
     is_application = bool(options.get("real_brokers"))
-    command = Command(words, keeps_stdout=keeps_stdout, needs_address=not is_application)
+    command = Command(words, needs_address=not is_application)
     if is_application:
         check_broker_address(command, options)
     return command

@@ -93,7 +93,7 @@ def _list_legend_entries() -> list[_LegendEntry]:
         meaning="it failed and changed nothing, and a retry could not help",
     )
     passing_part = _LegendEntry(
-        Outcome.HALF_DONE.shown, severity="passed", meaning="it failed since one item was rejected for good"
+        Outcome.HALF_DONE.shown, severity="passed", meaning="it failed since one item was permanently rejected"
     )
     offline = _LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING)
     return [ok, passing_failure, passing_part, *entries.values(), offline]
