@@ -108,6 +108,14 @@ def test_case_is_not_met_if_no_item_changes_anything():
     assert "would have changed nothing" in describe_result(report.results[-1])
 
 
+def test_default_trial_warns_if_it_has_not_tested_the_error_of_an_item():
+    report = every_fault(lambda mock: create_topics(mock, ["a"], checked=slice(0)), topic=["a"], **BROKER_OPTIONS)
+
+    (warning,) = report.warnings
+
+    assert "CreateTopics was not tested; --faults item-error" in warning
+
+
 def test_topic_with_a_random_name_is_rejected_too():
     report = every_fault(
         lambda mock: create_topics(mock, [uuid.uuid4().hex], checked=slice(0)), faults=CASE, **BROKER_OPTIONS

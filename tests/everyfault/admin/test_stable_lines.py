@@ -4,6 +4,7 @@ import itertools
 import shlex
 import uuid
 from contextlib import suppress
+from dataclasses import make_dataclass
 from datetime import UTC, datetime
 
 import pytest
@@ -101,6 +102,20 @@ def test_client_that_undoes_its_own_write_is_not_compared():
     report = every_fault(probe, faults="drop=after@Metadata", **OPTIONS)
 
     assert (report.wrong, report.judged) == ([], ["exit-code"])
+
+
+def test_dry_run_that_returns_a_dataclass_is_compared():
+    result_class = make_dataclass("Plan", ["run", "topics"])
+    run_names = (name * 2 for name in itertools.cycle("abc"))
+
+    def plan(mock):
+        topic = {"name": "new", "num_partitions": 1, "replication_factor": 1}
+        send(get_server(mock), "CreateTopics", version=7, topics=[topic], validate_only=True)
+        return result_class(next(run_names), list_once(mock))
+
+    report = every_fault(plan, faults="drop=after@Metadata", jobs=1, **OPTIONS)
+
+    assert [result.shown for result in report.wrong] == ["wrong-output 3/3"]
 
 
 def test_lists_in_a_returned_dictionary_may_change_their_order_and_grow():

@@ -7,13 +7,15 @@ topics have random names.
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any
 
-from everyfault.cases.item_writes import ITEM_WRITES
+from everyfault.cases.item_writes import ITEM_ERROR, ITEM_WRITES
+from everyfault.cases.outcomes import Outcome
 from everyfault.cases.points import Point, number_requests
 
 if TYPE_CHECKING:
+    from everyfault.report.results import Result
     from mockcontroller.exchange.received import ReceivedRequest
 
 _SECRET_FIELDS = frozenset({"configs", "salt", "saltedPassword"})
@@ -29,7 +31,7 @@ def select_item_writes(requests: Sequence[ReceivedRequest], changed_values: str)
     candidates = {
         point: request
         for point, request in zip(number_requests(requests), requests, strict=True)
-        if request.api in ITEM_WRITES and not request.json.get("validateOnly") and any(_iter_patterns(request))
+        if request.api in ITEM_WRITES and not only_validates(request) and any(_iter_patterns(request))
     }
 
     def rank(point: Point) -> tuple[bool, bool]:
@@ -53,6 +55,16 @@ def choose_item(request: ReceivedRequest, changed_values: str, misses: int) -> o
     return patterns[positions[misses % len(positions)]] if patterns else None
 
 
+def warn_of_untested_items(results: Iterable[Result]) -> Iterator[str]:
+    """Yield a sentence for each default case whose rejected items would have changed nothing."""
+    for result in results:
+        if result.outcome is Outcome.NOT_MET and result.case[0].rejects_item:
+            yield (
+                f"whether the client notices the error of an item of {result.case[0].point.api} was not tested; "
+                f"--faults {ITEM_ERROR} tries each of its requests"
+            )
+
+
 def _list_changed_items(request: ReceivedRequest, changed_values: str) -> list[Any]:
     patterns = _iter_patterns(request)
     return [pattern for pattern in patterns if all(json.dumps(name) in changed_values for name in _iter_names(pattern))]
@@ -64,6 +76,11 @@ def _iter_names(value: object) -> Iterator[str]:
     elif isinstance(value, dict | list):
         for element in value.values() if isinstance(value, dict) else value:
             yield from _iter_names(element)
+
+
+def only_validates(request: ReceivedRequest) -> bool:
+    """Whether a write is a dry run."""
+    return bool(getattr(request.body, "validate_only", False))
 
 
 def has_error(request: ReceivedRequest) -> bool:

@@ -11,7 +11,7 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from everyfault.admin.cluster_state import Comparison, State, omit_partitions, wait_until_fenced
-from everyfault.admin.item_errors import has_error
+from everyfault.admin.item_errors import has_error, only_validates
 from everyfault.admin.offline_partitions import list_offline_partitions
 from everyfault.admin.output_comparison import OutputComparison, StableLines
 from everyfault.cases.broker_apis import LEADER_APIS
@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from everyfault.admin.client_runs import ClientRun, ClientRunner
     from everyfault.cases.points import Case
     from everyfault.process.client_under_test import AnyCluster
+    from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.node.cluster import Cluster
 
 _FAILURES = frozenset({Outcome.CLEAN_FAILURE, Outcome.HALF_DONE, Outcome.FALSE_FAILURE})
@@ -46,7 +47,7 @@ class Judge:
         self._initial_state = first.before
         self._expected_state = first.after
         self._baseline_requests = first.requests
-        self._has_written = any(is_metadata_write(each.api) and not has_error(each) for each in first.requests)
+        self._has_written = any(map(_is_accepted_write, first.requests))
         changed_records = (first.after - first.before) + (first.before - first.after)
         self.changed_values = " ".join(value for record in changed_records for _, value in record.fields)
         """The fields of the records that the client changes without faults, as JSON."""
@@ -193,6 +194,10 @@ class Judge:
         if ended_in(self._initial_state):
             return Outcome.CLEAN_FAILURE
         return Outcome.FALSE_FAILURE if ended_in(self._expected_state) else Outcome.HALF_DONE
+
+
+def _is_accepted_write(request: ReceivedRequest) -> bool:
+    return is_metadata_write(request.api) and not only_validates(request) and not has_error(request)
 
 
 def _got_response(run: ClientRun) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import fields, is_dataclass
 from functools import reduce
 from operator import and_
 
@@ -40,10 +41,12 @@ def normalize_output(text: str, ports: Iterable[int]) -> list[str]:
 
 
 def list_elements(value: object, prefix: str = "") -> Iterator[str]:
-    """Yield a line for each element of a function's result, after its keys in any dictionaries.
+    """Yield a line for each element of a function's result, after its keys or the names of its fields.
 
     An element that varies between runs then does not take the others with it. An empty collection gets no line.
     """
+    if is_dataclass(value):
+        value = {field.name: getattr(value, field.name) for field in fields(value) if field.repr}
     if isinstance(value, Mapping):
         for key, element in value.items():
             yield from list_elements(element, f"{prefix}{key}: ")

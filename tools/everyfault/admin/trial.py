@@ -24,7 +24,7 @@ from everyfault.admin.envelope_cases import (
     map_envelopes,
     warn_of_false_failures,
 )
-from everyfault.admin.item_errors import select_item_writes
+from everyfault.admin.item_errors import select_item_writes, warn_of_untested_items
 from everyfault.admin.judge import Judge
 from everyfault.admin.offline_partitions import list_offline_partitions, move_partitions
 from everyfault.admin.settings import AdminSettings
@@ -188,6 +188,7 @@ class _Trial:
         warnings = [
             *self._list_warnings(),
             *_warn_of_unmatched_faults(self._settings.faults or "", requests),
+            *warn_of_untested_items([] if self._settings.faults else runs.results),
             *warn_of_false_failures(false_failures),
             *warn_of_advisories(advisories.results),
             *warn_of_omitted_advisories(advisories.not_run),
