@@ -10,10 +10,12 @@ import pytest
 
 from everyfault.application.model.output import quote_text, shorten
 from everyfault.process.client_process import OUTPUT_BYTES, ClientProcess, decode_tail
+from everyfault.process.secrets import Secrets
 from everyfault.report.redaction import Redactor
 from everyfault.report.title import name_program
 from kafkaproto.common.command_options import OptionError
 from tests.everyfault.report.application_reports import build_loss, build_report
+from tests.support.growth import grows_in_proportion
 
 SECRET = "Zx9q7Lm2Vb"
 
@@ -267,6 +269,15 @@ def test_credentials_of_a_header_are_hidden_with_their_scheme(value):
 )
 def test_message_that_only_mentions_a_secret_stays(text):
     assert hide(text) == text
+
+
+@pytest.mark.parametrize(
+    ("start", "piece"),
+    [("", "token"), ("token", " "), ("token=", "\\"), ("token=x", ","), ("token=x", "&a"), ("", "://a"), ("", " --a")],
+    ids=count(),
+)
+def test_search_for_named_values_takes_linear_time(start, piece):
+    assert grows_in_proportion(lambda size: f"{start}{piece * size}x", Secrets().hide, size=2000)
 
 
 def test_requests_of_a_report_lack_the_bytes_of_their_records():

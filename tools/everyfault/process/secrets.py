@@ -28,11 +28,11 @@ USER_AND_PASSWORD = r"""[^\s/:@="']*:(?!//|\d+[/,;?])((?:(?!://)[^\s"']){1,1000}
 
 _URL_PASSWORD = re.compile(rf"://{USER_AND_PASSWORD}")
 # The next parameter of a query, a closing tag or quote, or the punctuation after a value
-_END_OF_BARE_VALUE = r"""&[\w%\[\].-]+= | </ | \\*+["'](?!\w) | ,\\*+["'] | [,;)}]++(?![^\s"'])"""
+_END_OF_BARE_VALUE = r"""&[\w%\[\].-]+= | </ | \\{0,7}["'](?!\w) | ,\\*+["'] | [,;)}]{1,9}(?![^\s"'])"""
 _NAMED_VALUE = re.compile(
     rf"""
     # A URL before an error message is skipped, since its path may end in a word such as token.
-    :// [\w.:/-]+ :\ |
+    :// [\w.:/-]{{1,200}} :\ |
     (?:
         # A property, a parameter of a query, a field of JSON or a dictionary, a pair in a list, or an element of XML
         {SECRET_WORD} [\w.%\]-]{{0,20}}
@@ -42,7 +42,7 @@ _NAMED_VALUE = re.compile(
         # An option of a command
         | (?<! [\w-] ) -- [\w.-]{{0,40}} {SECRET_WORD} (?= \ [^-] )
     )
-    [ \t]*+ (?: \[? b? \\*+ ["'] )?+
+    [ \t]*+ (?> \[? b? \\*+ ["'] )?+
     (
         (?<= " ) (?: \\++ . | [^"\\\n] )*
         | (?<= ' ) (?: \\++ . | [^'\\\n] )*
