@@ -6,7 +6,6 @@ A topic is given as ``NAME:PARTITIONS:REPLICAS``, and both counts default to 1.
 
 import itertools
 import json
-import sys
 from contextlib import suppress
 
 import pytest
@@ -16,19 +15,11 @@ from everyfault.cases.outcomes import Outcome
 from mockcontroller import every_fault
 from tests.everyfault.broker_clients import BROKER_OPTIONS, get_server, list_offset, read_metadata
 from tests.everyfault.command.every_fault_runs import run_every_fault
+from tests.everyfault.controller_clients import CLIENT_COMMAND
 from tests.support.mocks.requests import send
 
 KILLED_ID = 3000
 """The leader of the three nodes, which ``kill`` crashes."""
-# Sends ApiVersions, and only prints whether a response came.
-CLIENT_WITHOUT_EXIT_CODE = """
-import socket, sys
-with socket.create_connection(sys.argv[1].split(",")[0].split(":")) as server:
-    # The length, API key, version, correlation id and an empty client id.
-    server.sendall(bytes.fromhex("0000000a 0012 0000 00000001 0000"))
-    print(sys.argv[1], bool(server.recv(1)))
-"""
-CLIENT_COMMAND = (sys.executable, "-Sc", CLIENT_WITHOUT_EXIT_CODE, "{bootstrap_controller}")
 ARGUMENTS = ("--faults", "delay=0.001,drop=before", "--", *CLIENT_COMMAND)
 
 

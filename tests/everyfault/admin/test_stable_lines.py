@@ -12,8 +12,8 @@ import pytest
 from everyfault.admin.output_comparison import StableLines, normalize_output
 from kafkaproto.client.blocking import AdminClient
 from mockcontroller import every_fault
-from tests.everyfault.admin.test_output_comparison import CLIENT_COMMAND
 from tests.everyfault.broker_clients import BROKER_OPTIONS, get_server
+from tests.everyfault.controller_clients import CLIENT_COMMAND
 from tests.support.mocks.requests import send
 
 OPTIONS = {"topic": ["orders:1:3", "payments:1:3"], **BROKER_OPTIONS}

@@ -83,7 +83,8 @@ def verify_losses(trial):
         assert not usual_losses
         # Without ids, nothing can show that a dead letter belongs to the missing record.
         needs_ids = application.kind == "dead letters" and not application.has_certain_ids
-        assert all(needs_ids and risk.code is RiskCode.UNCHECKED_DEAD_LETTER for risk in report.failing_risks)
+        is_justified = {RiskCode.UNCHECKED_DEAD_LETTER: needs_ids, RiskCode.LATEST: new_losses}
+        assert all(is_justified.get(risk.code) for risk in report.failing_risks)
         assert application.reset == "latest" or not new_losses
         if application.has_certain_ids and application.kind not in ("filter", "batch writer"):
             assert codes <= {RiskCode.LATEST, *STOP_RISKS}

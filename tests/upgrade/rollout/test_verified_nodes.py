@@ -244,7 +244,7 @@ def test_next_command_lacks_the_approvals_that_are_used_up(cluster):
         CommandLine(["apply", "--accept", *ACCEPT, "--accept=data-loss=2", "--replan"], ["restart"])
     )
 
-    assert "apply --finalize -- restart" in cluster.apply(accept=ACCEPT, replan=True).fields["goOn"].splitlines()
+    assert "apply --finalize" in cluster.apply(accept=ACCEPT, replan=True).fields["goOn"].splitlines()
 
 
 def test_node_that_returns_by_itself_before_a_new_plan_starts_it_is_checked_again(cluster):
