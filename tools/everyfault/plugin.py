@@ -102,7 +102,7 @@ def _warn(text: str) -> None:
 
 def _check_result(result: Result, report: Report) -> None:
     """Skip or fail the subtest of one case."""
-    from everyfault.report.results import describe_result
+    from everyfault.report.sentences import describe_result
 
     if not result.is_counted:
         pytest.skip(describe_result(result))

@@ -1,6 +1,6 @@
 """An error of every-fault hits the request that its case names, although other requests cannot carry that error."""
 
-from everyfault.report.results import describe_result
+from everyfault.report.sentences import describe_result
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
 from tests.everyfault.broker_clients import BROKER_OPTIONS, get_server, read_metadata

@@ -7,7 +7,7 @@ from confluent_kafka import admin as confluent
 
 from everyfault.admin.item_errors import select_item_writes
 from everyfault.cases.item_writes import ITEM_WRITES
-from everyfault.report.results import describe_result
+from everyfault.report.sentences import describe_result
 from kafkaproto.client import NewTopic
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.command_options import OptionError

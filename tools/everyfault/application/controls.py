@@ -24,7 +24,7 @@ from everyfault.application.verdict.rulebook.stops import has_stopped_alive
 from everyfault.cases.outcomes import Outcome
 from everyfault.process.client_output import last_lines
 from everyfault.process.placeholders import INSTANCE
-from everyfault.report.results import describe_outcome
+from everyfault.report.sentences import describe_outcome
 
 if TYPE_CHECKING:
     from everyfault.application.faults.situations.situation import Situation

@@ -17,7 +17,8 @@ from rich.text import Text
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.cases.outcomes import Outcome
 from everyfault.report.monitor import Monitor, Progress
-from everyfault.report.results import Result, describe_outcome
+from everyfault.report.results import Result
+from everyfault.report.sentences import describe_outcome
 from kafkaproto.common.wording import format_count
 from kafkaproto.tools.runner import visible
 

@@ -6,7 +6,8 @@ from collections import defaultdict
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from everyfault.report.results import Report, Result, describe_outcome
+from everyfault.report.results import Report, Result
+from everyfault.report.sentences import describe_outcome
 
 
 class CauseGroup(NamedTuple):

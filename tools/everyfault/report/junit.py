@@ -8,7 +8,8 @@ from xml.etree import ElementTree
 
 from everyfault.process.client_output import strip_control_codes
 from everyfault.report.reruns import list_rerun_lines
-from everyfault.report.results import Report, describe_result
+from everyfault.report.results import Report
+from everyfault.report.sentences import describe_result
 
 
 def write_junit(report: Report, path: str | os.PathLike[str], name: str) -> None:

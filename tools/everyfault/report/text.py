@@ -17,7 +17,8 @@ from everyfault.process.client_output import label_last_lines, strip_control_cod
 from everyfault.report.cause_groups import CauseGroup, describe_further_case, group_by_cause
 from everyfault.report.headline import Tone, explain_case, label_result, qualify_verdict, state_verdict
 from everyfault.report.reruns import list_rerun_lines
-from everyfault.report.results import MAX_SHOWN_ITEMS, Report, Result, describe_result, split_cause
+from everyfault.report.results import MAX_SHOWN_ITEMS, Report, Result, split_cause
+from everyfault.report.sentences import describe_result
 from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:

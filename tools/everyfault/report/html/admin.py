@@ -14,7 +14,8 @@ from everyfault.cases.outcomes import MEANINGS, Outcome
 from everyfault.process.client_output import label_last_lines
 from everyfault.report.html.run_details import render_output, render_requests
 from everyfault.report.reruns import RERUN_ADVICE, format_case_options
-from everyfault.report.results import OFFLINE, OFFLINE_MEANING, Report, Result, describe_result
+from everyfault.report.results import OFFLINE, OFFLINE_MEANING, Report, Result
+from everyfault.report.sentences import describe_result
 from kafkaproto.common.wording import format_count
 
 _SEVERITIES = {

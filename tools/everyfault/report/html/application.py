@@ -15,7 +15,8 @@ from everyfault.report.headline import Tone, explain_case, label_result, qualify
 from everyfault.report.html.chart import render_chart
 from everyfault.report.html.run_details import render_output, render_requests
 from everyfault.report.reruns import RERUN_ADVICE, format_case_options
-from everyfault.report.results import Report, Result, describe_result, split_cause
+from everyfault.report.results import Report, Result, split_cause
+from everyfault.report.sentences import describe_result
 from kafkaproto.common.wording import format_count
 
 if TYPE_CHECKING:
