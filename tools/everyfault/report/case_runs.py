@@ -119,5 +119,8 @@ def _counts_as_wrong(result: Result) -> bool:
 
 
 def _rank(result: Result) -> int:
-    """Return a sort key that is lower for a worse outcome. Of an admin client's runs, only a warning ranks higher."""
-    return result.is_warning if result.delivery is None else WORST_FIRST.index(result.outcome)
+    """Return a sort key that is lower for a worse outcome."""
+    if result.delivery is None:
+        # All outcomes of an admin client are equally bad, except for a warning.
+        return 1 if result.is_warning else 0
+    return WORST_FIRST.index(result.outcome)

@@ -278,7 +278,10 @@ class Report(NamedTuple):
 
     @property
     def has_failed(self) -> bool:
-        """Whether the verdict is a failure. After an ``error``, what was not tested is no verdict on the client."""
+        """Whether a case is wrong, or a risk fails the trial.
+
+        A trial with an ``error`` has left things untested by itself, so the risks that only say so do not count then.
+        """
         risks = [risk for risk in self.failing_risks if self.error is None or risk.code not in UNTESTED_RISKS]
         return bool(self.wrong or risks)
 

@@ -27,8 +27,8 @@ _OPTION = "--faults "
 def list_untried_triggers(results: Sequence[Result], baseline: Baseline) -> Iterator[Omission]:
     """Yield the entries of ``not_tried`` for the known causes of losses that no case has provoked.
 
-    Causes that the same option would provoke share one entry. The entry on invented records is the last one, since
-    those cases reveal defects that no other case does.
+    Causes that the same option would provoke share one entry. The entry on invented records comes last, so that a
+    terminal still shows it at the end of a long report.
     """
     tried = {find_class(injection.fault) for result in results for injection in result.case}
     withheld = [fault_class for fault_class in FAULTS if fault_class not in tried and fault_class.is_withheld(baseline)]
