@@ -71,6 +71,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``node_id`` ID: id of the simulated node
     * ``cluster_id`` TEXT: id of the cluster
     * ``release`` RELEASE: Kafka release to simulate
+    * ``roles`` ROLE,...: process.roles of the node
     * ``metadata_version`` VERSION: finalized metadata.version
     * ``register`` ID=RELEASE[@HOST:PORT]: start with a stale controller registration of that release (3.7 to 4.4)
     * ``scenario`` NAME|FILE: start from a built-in scenario or a TOML file of options
@@ -79,6 +80,9 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``absent_voters`` up|down: how voters that never start behave
     * ``killed`` ID,...: nodes of --nodes that crash once all have registered
     * ``static_voters`` ID,...: this node's controller.quorum.voters
+    * ``controller_quorum_auto_join_enable``: let a running controller add itself to the voters of a dynamic quorum,
+      also after its removal
+    * ``leaderless_ms`` N: how long the quorum has no leader after its leader was stopped or removed from the voters
     * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
     * ``controller_socket_timeout_ms`` N: how long a mock broker waits for the response to a forwarded request before it
       tries again
@@ -181,6 +185,9 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``absent_voters`` up|down: how voters that never start behave
     * ``killed`` ID,...: nodes of --nodes that crash once all have registered
     * ``static_voters`` ID,...: this node's controller.quorum.voters
+    * ``controller_quorum_auto_join_enable``: let a running controller add itself to the voters of a dynamic quorum,
+      also after its removal
+    * ``leaderless_ms`` N: how long the quorum has no leader after its leader was stopped or removed from the voters
     * ``controller_quorum_fetch_timeout_ms`` N: how long followers wait for a dead leader before they start an election
     * ``controller_socket_timeout_ms`` N: how long a mock broker waits for the response to a forwarded request before it
       tries again

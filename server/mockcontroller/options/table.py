@@ -250,6 +250,14 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             RELEASE, scope=Scope.NODE, default=RELEASES[-1],
         ),
         Option(
+            "roles", "ROLE,...",
+            "process.roles of the node; controller, broker or both; per node, as in --nodes "
+            "1=4.4/roles=controller,11=4.4/roles=broker,21=4.4/roles=broker+controller; a node with the broker role "
+            "needs no --broker-listen",
+            TEXTS, scope=Scope.NODE, otherwise="controller, and also broker if there is a broker listener",
+            in_nodes=True,
+        ),
+        Option(
             "nodes", "ID=RELEASE[/BEHAVIOUR],...",
             "simulate several nodes of one quorum; for example 3000=4.2/patched,3001=4.2/vanilla; replaces "
             "--node-id and --release; the first voter leads; the first node uses --listen and the "
@@ -310,6 +318,17 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             IDS,
             otherwise="in a static quorum --voters, or what the last election in a log named; none in a dynamic one",
             in_nodes=True,
+        ),
+        Option(
+            "controller_quorum_auto_join_enable", "",
+            "let a running controller add itself to the voters of a dynamic quorum, also after its removal",
+            YES_OR_NO, default=False, otherwise="off", in_nodes=True,
+        ),
+        Option(
+            "leaderless_ms", "N",
+            "how long the quorum has no leader after its leader was stopped or removed from the voters; if given, it "
+            "also applies to elect and resign",
+            NUMBER, otherwise="as on idle real nodes, and 0 for elect and resign", lowest=0,
         ),
         Option(
             "controller_quorum_fetch_timeout_ms", "N",

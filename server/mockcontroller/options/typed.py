@@ -43,6 +43,8 @@ class SharedOptions(TypedDict, total=False):
     voters: str | Iterable[int]
     absent_voters: str
     static_voters: str | Iterable[int]
+    controller_quorum_auto_join_enable: bool
+    leaderless_ms: int
     controller_quorum_fetch_timeout_ms: int
     controller_socket_timeout_ms: int
     observer_session_timeout_ms: int
@@ -71,6 +73,7 @@ class NodeOptions(SharedOptions, total=False):
 
     node_id: int | str
     release: str
+    roles: str | Iterable[str]
 
 
 class MockOptions(ServerOptions, NodeOptions, total=False):
