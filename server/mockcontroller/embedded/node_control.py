@@ -46,14 +46,14 @@ class _AsyncNodeControl(_AsyncHandle):
         The node accepts connections, but responds to nothing. The other nodes react as after `kill`. A real broker
         gets SIGSTOP, which Windows lacks.
         """
-        self._cluster.pause(node_id)
+        await self._cluster.pause(node_id)
 
     async def resume(self, node_id: int) -> None:
         """Continue a paused node or real broker, and return at once. It handles the requests that have waited.
 
         `wait_until_in_sync` waits for a real broker's recovery.
         """
-        self._cluster.resume(node_id)
+        await self._cluster.resume(node_id)
 
     async def start(
         self,
@@ -113,11 +113,11 @@ class _SyncNodeControl(_SyncHandle):
 
     def pause(self, node_id: int) -> None:
         """Suspend a node or a real broker. See `AsyncMockCluster.pause`."""
-        self._portal(lambda: self._cluster.pause(node_id))
+        self._run_task(lambda: self._cluster.pause(node_id))
 
     def resume(self, node_id: int) -> None:
         """Continue a paused node or real broker. See `AsyncMockCluster.resume`."""
-        self._portal(lambda: self._cluster.resume(node_id))
+        self._run_task(lambda: self._cluster.resume(node_id))
 
     def start(
         self,

@@ -1,14 +1,14 @@
 """One mock node: a controller, and the server of its listeners.
 
-If there is a leader, the node's registration is committed before it accepts a connection; otherwise Java clients would
-wait 60 s. The caller opens the listeners.
+If a leader can commit, the node's registration is committed before it accepts a connection; otherwise Java clients
+would wait 60 s. The caller opens the listeners.
 """
 
 from __future__ import annotations
 
 import random
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from functools import partial
 from types import MappingProxyType
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
@@ -36,6 +36,9 @@ if TYPE_CHECKING:
     from mockcontroller.state.raft import Raft
 
 M = TypeVar("M", bound="Message")
+
+WaitForWork = Callable[[trio.Nursery, Callable[[], Awaitable[None]]], Awaitable[None]]
+"""Runs a function in a nursery, and returns once it has ended or there is no point in waiting for it."""
 
 
 class Security(NamedTuple):
@@ -115,21 +118,21 @@ class Node:
         return node_id in state.raft.members or state.registered_by.get(node_id) in self.server.peers
 
     async def run(
-        self, listeners: Sequence[OpenListener], *, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
+        self,
+        listeners: Sequence[OpenListener],
+        wait_for: WaitForWork,
+        *,
+        task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
     ) -> None:
         """Serve until `stop` is called. The listeners are closed at the end, even after an error or cancellation.
 
-        ``nursery.start(run, ...)`` returns once clients can connect.
+        ``nursery.start(run, ...)`` returns once clients can connect. ``wait_for`` gets the node's registration.
         """
         self.controller.state.listeners = tuple(listener.config for listener in listeners)
         try:
             async with trio.open_nursery() as nursery:
                 await nursery.start(self.controller.run)
-                controller_endpoints = [
-                    endpoint_of(listener.config) for listener in listeners if listener.config.kind == "controller"
-                ]
-                await self.controller.register_self(*controller_endpoints)
-                await self.controller.register_brokers(hang_up=partial(self.server.close_connections, "broker"))
+                await wait_for(nursery, self._register)
                 await self.server.serve(listeners, task_status=task_status)
                 nursery.cancel_scope.cancel()
         finally:
@@ -143,6 +146,12 @@ class Node:
         May be called more than once.
         """
         self.server.stop()
+
+    async def _register(self) -> None:
+        listeners = self.controller.state.listeners
+        controller_endpoints = [endpoint_of(listener) for listener in listeners if listener.kind == "controller"]
+        await self.controller.register_self(*controller_endpoints)
+        await self.controller.register_brokers(hang_up=partial(self.server.close_connections, "broker"))
 
     async def _probe_peer(self, host: str, port: int, seconds: float) -> ApiVersionsResponse | None:
         # Imported only here, because the client takes time to import, and few quorums are ever changed.

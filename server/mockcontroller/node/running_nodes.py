@@ -1,74 +1,56 @@
-"""The tasks in which the nodes of a cluster run, and the committers that outlive their restarts."""
+"""The nodes of a cluster that have a task, and the committers that outlive their restarts."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING
 
-import trio
-
-from mockcontroller.listener.server import OpenListener
 from mockcontroller.node.node import Node, endpoint_of
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
+    from mockcontroller.listener.server import OpenListener
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.node import NodeConfig
     from mockcontroller.state.committer import Committer, HeldCommitter
     from mockcontroller.state.raft import Raft
 
 
-class _NodeTask(NamedTuple):
-    """A running node, its open listeners, and the means to cancel its task and wait for the end."""
-
-    node: Node
-    listeners: Sequence[OpenListener]
-    cancel_scope: trio.CancelScope
-    ended: trio.Event
-
-
 class RunningNodes:
-    """Starts and cancels the nodes of one cluster, each in its own task.
+    """Builds the nodes of one cluster, and keeps them until their tasks have ended.
 
-    ``on_request`` receives the node's id and each request. ``on_start`` is called when a node has been added to
-    `by_id`, before it serves its first request. ``on_end`` receives the id of a node that has closed its listeners.
+    ``on_request`` receives the node's id and each request. ``on_hold`` is called when a commit is held.
     """
 
     def __init__(
-        self,
-        plan: Plan,
-        *,
-        on_request: Callable[[int, RequestContext], None] | None,
-        on_start: Callable[[], None],
-        on_end: Callable[[int], None],
+        self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None, on_hold: Callable[[], None]
     ) -> None:
-        self.nursery: trio.Nursery | None = None
-        """The nursery of the nodes' tasks, which the owner sets before the first start."""
         self._plan = plan
         self._on_request = on_request
-        self._on_start = on_start
-        self._on_end = on_end
-        self._tasks: dict[int, _NodeTask] = {}
+        self._on_hold = on_hold
+        self._nodes: dict[int, Node] = {}
         self._committers: dict[int, HeldCommitter] = {}
         self._start_count = 0
-        self._latest: Node | None = None
+        self._fallback: Node | None = None
+        """What `latest` was when the last node ended."""
 
     @property
     def by_id(self) -> Mapping[int, Node]:
         """A copy of the running nodes by id, in the order of their starts."""
-        return {node_id: task.node for node_id, task in self._tasks.items()}
-
-    @property
-    def serving_ids(self) -> set[int]:
-        """The ids of the running nodes, except those that were cancelled and may have closed their listeners."""
-        return {node_id for node_id, task in self._tasks.items() if not task.cancel_scope.cancel_called}
+        return dict(self._nodes)
 
     @property
     def latest(self) -> Node:
-        """The running node that was started last, or else the last one that has ended."""
-        assert self._latest is not None, "start the cluster first"
-        return self._latest
+        """The last started node among those with the most committed records. If none runs, it has ended."""
+        nodes = [*reversed(self._nodes.values())]
+        if self._fallback is not None:
+            nodes.append(self._fallback)
+        assert nodes, "start the cluster first"
+        # After a reset, the fallback belongs to the former quorum.
+        raft = nodes[0].controller.state.raft
+        current_nodes = (node for node in nodes if node.controller.state.raft is raft)
+        return max(current_nodes, key=lambda node: node.controller.state.committed.end_offset)
 
     def get_committer(self, node_id: int) -> HeldCommitter:
         """Return the committer that can hold or fail a node's commits.
@@ -78,16 +60,18 @@ class RunningNodes:
         if node_id not in self._committers:
             from mockcontroller.state.committer import HeldCommitter
 
-            committer = HeldCommitter(holding=False)
+            committer = HeldCommitter(holding=False, on_hold=self._on_hold)
             self._committers[node_id] = committer
-            if node_id in self.serving_ids:
-                controller = self._tasks[node_id].node.controller
-                controller.commit_by(self._add_disk_flush(committer) or committer)
+            if node_id in self._nodes:
+                self._nodes[node_id].controller.commit_by(self._add_disk_flush(committer) or committer)
         return self._committers[node_id]
 
-    async def start(self, config: NodeConfig, listeners: Sequence[OpenListener], raft: Raft) -> None:
-        """Start a node as a member of ``raft``, and return once it accepts clients."""
-        assert self.nursery is not None, "start the cluster first"
+    def is_held(self, node_id: int) -> bool:
+        """Return whether a commit of this node waits for its release."""
+        return node_id in self._committers and self._committers[node_id].has_held_commit
+
+    def add(self, config: NodeConfig, listeners: Sequence[OpenListener], raft: Raft) -> Node:
+        """Build a node that is about to start as a member of ``raft``."""
         if config.cluster_id is None and self._start_count:
             # The first node has drawn the cluster id.
             config = config._replace(cluster_id=self.latest.cluster_id)
@@ -99,40 +83,18 @@ class RunningNodes:
             offset = raft.log.end_offset
             raft.broker_state.add(config.node_id, endpoints, rack=rack, release=config.facts, offset=offset)
 
-        self._latest = self._build_node(config, raft)
-        await self.nursery.start(self._run_node, self._latest, listeners)
+        node = self._nodes[config.node_id] = self._build_node(config, raft)
+        return node
 
-    async def cancel(self, node_id: int) -> None:
-        """Cancel a running node's task, and wait until it has ended."""
-        await self._cancel_task(self._tasks[node_id])
-
-    async def wait_until_ended(self, node_id: int) -> None:
-        """Wait until a node's task has ended, if it still has one."""
-        if node_id in self._tasks:
-            await self._tasks[node_id].ended.wait()
-
-    async def cancel_all(self) -> dict[int, tuple[OpenListener, ...]]:
-        """Cancel every node, and return its listeners, which are still open.
-
-        The sockets stay open so that no other program takes a port, and no connection attempt is rejected.
-        """
-        tasks = dict(self._tasks)
-        listeners = {node_id: tuple(map(OpenListener.duplicate, task.listeners)) for node_id, task in tasks.items()}
-        # If the caller's cancellation interrupted this, nothing would close the duplicates.
-        with trio.CancelScope(shield=True):
-            for task in tasks.values():
-                await self._cancel_task(task)
-        return listeners
+    def remove(self, node_id: int) -> None:
+        """Forget a node whose task has ended."""
+        self._fallback = self.latest
+        del self._nodes[node_id]
 
     def rewind_seed(self) -> None:
         """Give the next nodes of a seeded cluster the random values that the first nodes had."""
         if self._plan.seed is not None:
             self._start_count = 0
-
-    @staticmethod
-    async def _cancel_task(task: _NodeTask) -> None:
-        task.cancel_scope.cancel()
-        await task.ended.wait()
 
     def _build_node(self, config: NodeConfig, raft: Raft) -> Node:
         seed = None
@@ -157,25 +119,3 @@ class RunningNodes:
         if self._plan.store is None:
             return committer
         return self._plan.store.committer(committer)
-
-    async def _run_node(
-        self,
-        node: Node,
-        listeners: Sequence[OpenListener],
-        *,
-        task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED,
-    ) -> None:
-        node_id = node.config.node_id
-        task = _NodeTask(node, listeners, cancel_scope=trio.CancelScope(), ended=trio.Event())
-        self._tasks[node_id] = task
-        self._on_start()
-        try:
-            with task.cancel_scope:
-                await node.run(listeners, task_status=task_status)
-        finally:
-            del self._tasks[node_id]
-            if node is self._latest and self._tasks:
-                # The image of a killed node no longer follows the log.
-                self._latest = next(reversed(self._tasks.values())).node
-            self._on_end(node_id)
-            task.ended.set()

@@ -35,9 +35,11 @@ class HeldCommitter:
     called.
 
     Faults use `add_hold`, so that ending one hold affects no other. `release` and `fail` end all holds.
+    ``on_hold`` is called when a commit is held.
     """
 
-    def __init__(self, *, holding: bool = True) -> None:
+    def __init__(self, *, holding: bool = True, on_hold: Callable[[], None] = lambda: None) -> None:
+        self._on_hold = on_hold
         self._holds: set[Hold] = {_hold_always} if holding else set()
         self._fails_next = False
         self._waiting: _HeldCommit | None = None
@@ -57,6 +59,7 @@ class HeldCommitter:
         held = _HeldCommit(end_offset, holds)
         self._waiting = held
         self._arrived.set()
+        self._on_hold()
         try:
             await held.decided.wait()
         finally:
@@ -75,6 +78,11 @@ class HeldCommitter:
     def holding(self) -> bool:
         """Whether there is a hold on new commits."""
         return bool(self._holds)
+
+    @property
+    def has_held_commit(self) -> bool:
+        """Whether a commit waits for a decision."""
+        return self._waiting is not None and not self._waiting.decided.is_set()
 
     def hold(self) -> None:
         """Hold new commits."""

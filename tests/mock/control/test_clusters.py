@@ -134,7 +134,7 @@ def test_starting_a_node_twice_is_a_conflict(port: ControlPortClient) -> None:
     node_path = f"/clusters/{cluster['id']}/nodes/3000"
     assert port.request("POST", f"{node_path}/kill").status == 200
     assert port.request("POST", f"{node_path}/start").status == 200
-    assert port.request("POST", f"{node_path}/start") == (409, {"error": "node 3000 runs"})
+    assert port.request("POST", f"{node_path}/start") == (409, {"error": "cannot start: node 3000 is running"})
 
 
 def test_upgrade_report_names_the_blocking_controller(port: ControlPortClient) -> None:
@@ -221,7 +221,7 @@ async def test_failure_of_one_cluster_leaves_the_others_running(caplog: pytest.L
         async def fail() -> None:
             raise RuntimeError("a simulated bug")
 
-        cluster_nursery = clusters[failing].cluster._running.nursery
+        cluster_nursery = clusters[failing].cluster._node_nursery
         assert cluster_nursery is not None
         cluster_nursery.start_soon(fail)
         while failing in clusters:

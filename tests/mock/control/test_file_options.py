@@ -18,7 +18,7 @@ from tests.support.mocks.control_port import ControlPortClient, HttpResponse, co
 TEXT_OPTIONS_WITHOUT_FILES = """
 absent_voters advertise api_versions authorizer behaviour broker_advertise broker_listen broker_rack cluster_id
 config_validation connect_to encoding expect_cluster_id fault from_controller guards killed listen metadata_version
-node_id nodes quorum register release sasl_user static_voters super_users tls topic voters
+node_id nodes quorum register release roles sasl_user static_voters super_users tls topic voters
 """
 TEXT_CONFIGS_WITHOUT_FILES = """
 advertised.listeners broker.rack compression.type control.plane.listener.name controller.listener.names

@@ -75,13 +75,13 @@ def test_node_cannot_be_killed_twice(make_mock_cluster: MakeMockCluster) -> None
     cluster = make_mock_cluster(nodes=MIXED_NODES)
     cluster.elect(3001)
     assert cluster.kill(3001) == NO_LEADER
-    with pytest.raises(ValueError, match="does not run"):
+    with pytest.raises(ValueError, match="node 3001 is down"):
         cluster.kill(3001)
 
 
 def test_running_node_cannot_be_started(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4")
-    with pytest.raises(ValueError, match="runs"):
+    with pytest.raises(ValueError, match="is running"):
         cluster.start(3000)
 
 

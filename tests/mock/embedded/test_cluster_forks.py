@@ -100,9 +100,11 @@ def test_reset_stops_no_node_while_a_killed_nodes_port_is_taken(make_mock_cluste
 @pytest.mark.parametrize("rounds", range(6))
 async def test_reset_restarts_a_node_that_is_still_being_killed(rounds):
     async with arunning_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
-        # The kill takes effect at once. Only the wait for the node's end is cancelled.
-        with trio.move_on_after(0):
+        # Only the wait for the node's end is cancelled.
+        async with trio.open_nursery() as nursery:
+            cluster.cluster.changes.call_at_next(nursery.cancel_scope.cancel)
             await cluster.kill(3001)
+        assert 3001 in cluster.cluster.raft.dead
         for _ in range(rounds):
             await trio.lowlevel.checkpoint()
 

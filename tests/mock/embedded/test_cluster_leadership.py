@@ -75,7 +75,7 @@ def test_only_a_running_voter_can_be_elected(make_mock_cluster: MakeMockCluster)
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4", voters="3000,3002")
     with pytest.raises(ValueError, match="not a voter"):
         cluster.elect(3001)
-    with pytest.raises(ValueError, match="does not run"):
+    with pytest.raises(ValueError, match="node 3002 is not in the cluster"):
         cluster.elect(3002)
 
 

@@ -63,12 +63,12 @@ async def test_a_paused_combined_node_is_fenced_until_it_is_resumed(make_mock_cl
     ("calls", "message"),
     [
         (["pause", "pause"], "node 1 is paused"),
-        (["pause", "elect"], "node 1 is paused, so it can't lead"),
-        (["resume"], "node 1 is not paused"),
-        (["pause", "start"], "node 1 runs"),
-        (["stop", "stop"], "node 1 does not run here"),
-        (["pause", "kill", "resume"], "node 1 does not run here"),
-        (["pause", "stop", "pause"], "node 1 does not run here"),
+        (["pause", "elect"], "cannot elect: node 1 is paused"),
+        (["resume"], "cannot resume: node 1 is running"),
+        (["pause", "start"], "cannot start: node 1 is paused"),
+        (["stop", "stop"], "node 1 is down"),
+        (["pause", "kill", "resume"], "node 1 is down"),
+        (["pause", "stop", "pause"], "node 1 is down"),
     ],
 )
 def test_a_node_in_the_wrong_state_is_named(calls, message):

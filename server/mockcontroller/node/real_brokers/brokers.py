@@ -11,10 +11,11 @@ from kafkaproto.messages import UserScramCredentialRecord
 from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
+from mockcontroller.node.node_life import NodeStatus
 from mockcontroller.node.real_brokers.internal_topics import InternalTopicRequester
 from mockcontroller.node.real_brokers.leadership import BrokerLeadership
 from mockcontroller.node.real_brokers.restart import BrokerChanges
-from mockcontroller.node.real_brokers.runner import BrokerRunner, BrokerStatus, check_broker_limit, fetch_tools
+from mockcontroller.node.real_brokers.runner import BrokerRunner, check_broker_limit, fetch_tools
 from mockcontroller.real_kafka.quorum_member import Quorum
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
 
@@ -69,7 +70,7 @@ class RealBrokers:
         if self._roll_lock.locked():
             raise ClusterStateError("the brokers are already being rolled")
         for node_id, runner in self.runners.items():
-            if runner.status is not BrokerStatus.RUNNING:
+            if runner.status is not NodeStatus.RUNNING:
                 raise ClusterStateError(f"broker {node_id} is {runner.status}, and a roll needs all brokers running")
         async with self._roll_lock:
             await self.leadership.wait_until_in_sync()

@@ -22,8 +22,8 @@ from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Electi
 from mockcontroller.decisions.partitions.events import PartitionChanges, find_partition
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.node.errors import ClusterStateError
+from mockcontroller.node.node_life import NodeStatus
 from mockcontroller.node.real_brokers.probe import CoordinatorKey, probe_coordinator, probe_leader
-from mockcontroller.node.real_brokers.runner import BrokerStatus
 from mockcontroller.state.raft import NotLeaderError
 
 if TYPE_CHECKING:
@@ -152,7 +152,7 @@ class BrokerLeadership:
 
     def _is_running(self, broker_id: int) -> bool:
         runner = self._cluster.real_brokers.get(broker_id)
-        return runner is not None and runner.status is BrokerStatus.RUNNING
+        return runner is not None and runner.status is NodeStatus.RUNNING
 
     def _get_partition(self, topic: str, index: int) -> PartitionRecord:
         if not isinstance(topic, str):

@@ -11,7 +11,6 @@ import sys
 from collections.abc import Awaitable, Callable, Collection, Mapping
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass, field
-from enum import StrEnum
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
 
@@ -19,6 +18,7 @@ import trio
 
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
+from mockcontroller.node.node_life import Action, NodeStatus, find_next_status
 from mockcontroller.node.ports import ListenError
 from mockcontroller.node.real_brokers.config import BrokerSettings, RealBrokerConfig
 from mockcontroller.node.real_brokers.endpoints import BrokerEndpoints
@@ -41,16 +41,6 @@ _TIMEOUT_PER_BROKER_S = 20.0
 _SHUTDOWN_TIMEOUT_S = 60.0
 
 _log = logging.getLogger("mockcontroller.real_brokers")
-
-
-class BrokerStatus(StrEnum):
-    """The state of a broker's process."""
-
-    STARTING = "starting"
-    RUNNING = "running"
-    PAUSED = "paused"
-    STOPPING = "stopping"
-    DOWN = "down"
 
 
 class _Machine(NamedTuple):
@@ -96,7 +86,7 @@ class BrokerRunner:
     def __init__(
         self, cluster: BrokerHost, config: RealBrokerConfig, quorum: Quorum, node_id: int, proxy: ProxyRunner | None
     ) -> None:
-        self.status = BrokerStatus.DOWN
+        self.status = NodeStatus.DOWN
         self._cluster = cluster
         self._node_id = node_id
         self._endpoints = BrokerEndpoints(config.hosts, proxy)
@@ -126,9 +116,9 @@ class BrokerRunner:
         Raises as `wait_until_ready` does.
         """
         new_tools = None if changes.version is None else await fetch_tools(changes.version)
-        if self.status is not BrokerStatus.DOWN and (self._launch.scope.cancel_called or not self.broker.alive):
+        if self.status is not NodeStatus.DOWN and (self._launch.scope.cancel_called or not self.broker.alive):
             await self._launch.ended.wait()
-        self._require(BrokerStatus.DOWN)
+        self._check(Action.START)
         check_broker_limit(added_count=1)
         previous = _Machine(self._config.settings_by_id[self._node_id], self.broker.tools, self._endpoints)
         machine = _Machine(
@@ -152,29 +142,29 @@ class BrokerRunner:
 
     def pause(self) -> None:
         """Suspend the process. Its connections stay open, and it is fenced once its session expires."""
-        self._require(BrokerStatus.RUNNING)
+        self._check(Action.PAUSE)
         self._set_paused(True)
 
     def resume(self) -> None:
         """Continue the suspended process."""
-        self._require(BrokerStatus.PAUSED)
+        self._check(Action.RESUME)
         self._set_paused(False)
 
     async def stop(self) -> None:
         """Return after a controlled shutdown. If that takes too long, kill the broker and raise TimeoutError."""
-        self._require(BrokerStatus.RUNNING, BrokerStatus.PAUSED)
+        self._check(Action.STOP)
         if sys.platform == "win32":
             raise ClusterStateError("Windows has no signal for a controlled shutdown; use kill")
         if self._node_id not in self._cluster.state.committed.brokers:
             raise ClusterStateError(
                 f"broker {self._node_id} is unregistered, so it cannot shut down in order; use kill"
             )
-        if self.status is BrokerStatus.PAUSED:
+        if self.status is NodeStatus.PAUSED:
             self.resume()
         launch = self._launch
         timeout_s = _SHUTDOWN_TIMEOUT_S + self._session_timeout_s
         launch.scope.deadline = trio.current_time() + timeout_s
-        self._set_status(BrokerStatus.STOPPING)
+        self._set_status(NodeStatus.STOPPING)
         self.broker.begin_shutdown()
         await launch.ended.wait()
         if not launch.scope.cancelled_caught:
@@ -189,14 +179,14 @@ class BrokerRunner:
 
     async def kill(self) -> None:
         """End the process at once, even while it starts, stops or is paused."""
-        self._require(BrokerStatus.STARTING, BrokerStatus.RUNNING, BrokerStatus.PAUSED, BrokerStatus.STOPPING)
+        self._check(Action.KILL)
         self._launch.scope.cancel()
         await self._launch.ended.wait()
 
     async def aclose(self) -> None:
         """Kill the broker for good, and delete its data."""
         self._is_closed = True
-        if self.status is not BrokerStatus.DOWN:
+        if self.status is not NodeStatus.DOWN:
             self._launch.scope.cancel()
             await self._launch.ended.wait()
         self._held_ports.close()
@@ -226,7 +216,7 @@ class BrokerRunner:
             self.broker.set_paused(is_paused)
         except OSError:
             raise ClusterStateError(f"broker {self._node_id} has exited") from None
-        self._set_status(BrokerStatus.PAUSED if is_paused else BrokerStatus.RUNNING)
+        self._set_status(NodeStatus.PAUSED if is_paused else NodeStatus.RUNNING)
 
     @property
     def _session_timeout_s(self) -> float:
@@ -243,13 +233,12 @@ class BrokerRunner:
                 f"its log is {self.broker.log_file}"
             )
 
-    def _require(self, *allowed: BrokerStatus) -> None:
+    def _check(self, action: Action) -> None:
         if self._is_closed:
             raise ClusterStateError("the mock has stopped")
-        if self.status not in allowed:
-            raise ClusterStateError(f"broker {self._node_id} is {self.status}")
+        find_next_status(f"broker {self._node_id}", self.status, action)
 
-    def _set_status(self, status: BrokerStatus) -> None:
+    def _set_status(self, status: NodeStatus) -> None:
         self.status = status
         self._cluster.changes.notify()
 
@@ -257,7 +246,7 @@ class BrokerRunner:
         broker = self.broker
         _log.info("starting real broker %d (Kafka %s); its log is %s", self._node_id, broker.version, broker.log_file)
         self._launch = _Launch(previous=previous)
-        self._set_status(BrokerStatus.STARTING)
+        self._set_status(NodeStatus.STARTING)
         readiness = BrokerReadiness(self._cluster, self._config, self._node_id, joining_ids)
         self._cluster.nursery.start_soon(self._follow_process, self._launch, readiness)
 
@@ -267,7 +256,7 @@ class BrokerRunner:
                 await self._complete_start(readiness)
                 await trio.to_thread.run_sync(self.broker.discard_old_disk)
                 self._held_ports.close()
-                self._set_status(BrokerStatus.RUNNING)
+                self._set_status(NodeStatus.RUNNING)
                 launch.was_ready = True
                 launch.ready_or_ended.set()
                 await self._wait_for_exit()
@@ -312,17 +301,17 @@ class BrokerRunner:
     async def _wait_for_exit(self) -> None:
         while self.broker.alive:
             # A broker that shuts down closes its listeners some time before it exits.
-            is_stopping = self.status is BrokerStatus.STOPPING
+            is_stopping = self.status is NodeStatus.STOPPING
             proxy = self._endpoints.proxy
             if is_stopping and proxy and not await accepts_connections(self._endpoints.bound_addresses.values()):
                 await proxy.aclose()
             await trio.sleep(_WATCH_INTERVAL_S)
-        if self.status is not BrokerStatus.STOPPING:
+        if self.status is not NodeStatus.STOPPING:
             _log.error("real broker %d exited; its log is %s", self._node_id, self.broker.log_file)
 
     async def _end_process(self) -> None:
         self._launch.scope.cancel()
-        self._set_status(BrokerStatus.STOPPING)
+        self._set_status(NodeStatus.STOPPING)
         if not self._is_closed:
             # Failing to start that process must not keep the broker alive.
             with suppress(OSError):
@@ -341,7 +330,7 @@ class BrokerRunner:
         # The next start reports a port that is still taken then.
         with suppress(ListenError):
             self._hold_ports(self._endpoints)
-        self._set_status(BrokerStatus.DOWN)
+        self._set_status(NodeStatus.DOWN)
 
     def _hold_ports(self, endpoints: BrokerEndpoints) -> None:
         held_ports = endpoints.hold()

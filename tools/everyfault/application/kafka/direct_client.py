@@ -13,9 +13,9 @@ from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.releases import release_of
 from mockcontroller.exchange.error_summary import summarize_errors
 from mockcontroller.node.errors import ClusterStateError
+from mockcontroller.node.node_life import NodeStatus
 from mockcontroller.node.peer_client import send_request
 from mockcontroller.node.real_brokers.probe import find_address, has_applied
-from mockcontroller.node.real_brokers.runner import BrokerStatus
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
@@ -96,7 +96,7 @@ class DirectClient:
     def check_brokers(self) -> None:
         """Raise `ClusterStateError` if a broker is down, since no wait would bring it back."""
         for runner in self.cluster.real_brokers.values():
-            if runner.status is BrokerStatus.DOWN:
+            if runner.status is NodeStatus.DOWN:
                 raise ClusterStateError(runner.broker.describe_failure("has exited; from its log"))
 
     async def wait_for_metadata(self) -> None:

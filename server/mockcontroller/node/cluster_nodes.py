@@ -1,0 +1,326 @@
+"""The actions on one node of a cluster.
+
+A killed node drops its connections at once, and neither leads nor acknowledges until it restarts. A stopped node hands
+over first, and a paused one keeps its connections but responds to nothing.
+
+The actions on one node take turns, and ``node_life`` says which of them a state permits. No action waits for a stalled
+quorum, so each turn ends.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from functools import partial
+from random import Random
+from typing import TYPE_CHECKING
+
+import trio
+
+from kafkaproto.protocol.addresses import Address
+from mockcontroller.node.errors import ClusterStateError
+from mockcontroller.node.node import derive_seed
+from mockcontroller.node.node_life import Action, NodeLife
+from mockcontroller.node.notifier import Notifier
+from mockcontroller.node.ports import ListenError, close_listeners, hold_ports, listen_for
+from mockcontroller.node.quorum_wait import QuorumWait
+from mockcontroller.node.running_nodes import RunningNodes
+from mockcontroller.options.listener_config import loopback_of
+
+if TYPE_CHECKING:
+    from mockcontroller.exchange.requests import RequestContext
+    from mockcontroller.listener.server import OpenListener
+    from mockcontroller.node.node import Node
+    from mockcontroller.node.plan import Plan
+    from mockcontroller.node.real_brokers.brokers import RealBrokers
+    from mockcontroller.node.real_brokers.runner import BrokerRunner
+    from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
+    from mockcontroller.options.node import NodeConfig
+    from mockcontroller.state.committer import HeldCommitter
+    from mockcontroller.state.node import NodeState
+    from mockcontroller.state.raft import Raft
+
+
+class ClusterNodes:
+    """The nodes of a `Cluster`. An action raises `ClusterStateError` if the node's state does not permit it."""
+
+    plan: Plan
+    """The plan, with the release and properties that each node last started with."""
+    raft: Raft
+    _random: Random
+    """The source of the ids of new log directories and of forks."""
+
+    def __init__(self, plan: Plan, on_request: Callable[[int, RequestContext], None] | None) -> None:
+        self.changes = Notifier()
+        """The notifier of each commit, election and triggered fault."""
+        self.listeners: dict[int, tuple[ListenerConfig, ...]] = {}
+        """The listeners of each node, killed ones included, with their bound ports."""
+        self._files = contextlib.ExitStack()
+        self._running = RunningNodes(plan, on_request=on_request, on_hold=self.changes.notify)
+        self._lives = {node.node_id: NodeLife(node.node_id) for node in plan.nodes}
+        for life in self._lives.values():
+            life.apply(Action.ADD)
+        self._real_brokers: RealBrokers | None = None
+        self._node_nursery: trio.Nursery | None = None
+        """The nursery of the nodes' tasks, for as long as it takes new ones."""
+        self._stopping = trio.Event()
+        self._begin(plan)
+
+    @property
+    def cluster_id(self) -> str:
+        """The cluster id: 22 characters of URL-safe base64, unless an option set another text."""
+        return self._running.latest.cluster_id
+
+    @property
+    def state(self) -> NodeState:
+        """The state of an arbitrary node that has all committed records."""
+        return self._running.latest.controller.state
+
+    @property
+    def nodes(self) -> Mapping[int, Node]:
+        """The running nodes by id, in the order of their starts."""
+        return self._running.by_id
+
+    @property
+    def real_brokers(self) -> Mapping[int, BrokerRunner]:
+        """The brokers of ``--real-brokers`` by id, including those that are down."""
+        return {} if self._real_brokers is None else self._real_brokers.runners
+
+    @property
+    def active_id(self) -> int:
+        """The leader's id, or -1 if there is no leader. It may be a voter that was never started."""
+        return self.raft.leader_id
+
+    def addresses(self, kind: ListenerKind = "controller") -> dict[int, Address]:
+        """Return the local address of each node's first listener of a kind, killed nodes included."""
+        addresses = {}
+        for node_id, listeners in self.listeners.items():
+            matching = [listener for listener in listeners if listener.kind == kind]
+            if matching:
+                addresses[node_id] = loopback_of(matching[0].listen)
+        return addresses
+
+    def committer_of(self, node_id: int) -> HeldCommitter:
+        """Return the committer that can hold or fail a node's commits."""
+        return self._running.get_committer(node_id)
+
+    async def elect(self, node_id: int) -> None:
+        """Make a node the leader in a new epoch. Returns once it is active or stalled, or another node was elected.
+
+        Raises `ClusterStateError` for a node that the voters would not elect.
+        """
+        if node_id in self.real_brokers:
+            raise ClusterStateError(f"node {node_id} is a broker, so it can't lead")
+        async with self._turn(node_id, Action.ELECT):
+            controller = self.nodes[node_id].controller
+            if not controller.state.may_lead:
+                raise ClusterStateError(f"node {node_id} {_explain_ineligibility(controller.state)}, so it can't lead")
+            await self._wait_for_work(controller.lead, leader_id=node_id)
+
+    async def resign(self) -> int:
+        """Make the leader resign. Returns the next leader's id once it is active or stalled, or -1 without one."""
+        life = self._lives.get(self.active_id)
+        if life is not None:
+            async with life.turn():
+                # The action that had the turn may have ended the node's leadership, which is then no error.
+                if self.active_id == life.node_id and life.is_up:
+                    life.check(Action.RESIGN)
+                    self.nodes[life.node_id].controller.hand_over()
+        await self._quorum_wait.wait_for_active_leader()
+        return self.active_id
+
+    async def kill(self, node_id: int) -> int:
+        """End a node or a real broker at once, as a crash would. Its registration stays.
+
+        Returns the leader's id, or -1 if this node led.
+        """
+        if node_id in self.real_brokers:
+            await self.real_brokers[node_id].kill()
+        else:
+            async with self._turn(node_id, Action.KILL) as life:
+                await self._kill(life)
+        return self.active_id
+
+    async def shut_down(self, node_id: int) -> None:
+        """End a node or a real broker gracefully."""
+        if node_id in self.real_brokers:
+            await self.real_brokers[node_id].stop()
+            return
+        async with self._turn(node_id, Action.STOP) as life:
+            if node_id in self.raft.pauses:
+                self._resume(life)
+            is_broker = node_id in self.raft.broker_state.endpoints
+            self.raft.stop(node_id)
+            life.apply(Action.STOP)
+            await life.wait_until_settled()
+            await self._quorum_wait.wait_for_active_leader()
+            if is_broker:
+                from mockcontroller.controller.combined_nodes import fence_stopped_broker
+
+                await self._wait_for_work(partial(fence_stopped_broker, self.raft, node_id))
+
+    async def pause(self, node_id: int) -> None:
+        """Suspend a node or a real broker."""
+        if node_id in self.real_brokers:
+            self.real_brokers[node_id].pause()
+            return
+        async with self._turn(node_id, Action.PAUSE) as life:
+            self.raft.pause(node_id)
+            life.apply(Action.PAUSE)
+
+    async def resume(self, node_id: int) -> None:
+        """Continue a paused node or real broker."""
+        if node_id in self.real_brokers:
+            self.real_brokers[node_id].resume()
+            return
+        async with self._turn(node_id, Action.RESUME) as life:
+            self._resume(life)
+
+    async def start(
+        self,
+        node_id: int,
+        *,
+        new_log_directory: bool = False,
+        original_log_directory: bool = False,
+        free_bytes: int | None = None,
+        release: str | None = None,
+        new_port: bool = False,
+        properties: Mapping[str, object] | None = None,
+    ) -> None:
+        """Start a node or a real broker that is down. It registers as a new incarnation.
+
+        A node leads if it restores the majority.
+        """
+        from mockcontroller.node.log_directory import change_directory
+        from mockcontroller.node.release_change import change_release, parse_release
+
+        if release is not None:
+            release = parse_release(release)
+        directory = self.raft.broker_state.get_directory(node_id)
+        directory = change_directory(
+            directory,
+            is_new=new_log_directory,
+            is_original=original_log_directory,
+            free_bytes=free_bytes,
+            random=self._random,
+        )
+        is_real_broker = node_id in self.real_brokers
+        simulates_directory = original_log_directory or free_bytes is not None
+        needs_mock_broker = simulates_directory or (new_log_directory and not is_real_broker)
+        if needs_mock_broker and node_id not in self.addresses("broker"):
+            raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
+        if is_real_broker or new_port or properties is not None:
+            runner = self._get_real_broker(node_id)
+            from mockcontroller.node.real_brokers.restart import BrokerChanges
+
+            changes = BrokerChanges.parse(
+                new_port=new_port, new_log_directory=new_log_directory, properties=properties, release=release
+            )
+            await runner.start(changes)
+            return
+        async with self._turn(node_id, Action.START):
+            config = next(node for node in self.plan.nodes if node.node_id == node_id)
+            if release is not None:
+                config = change_release(config, release, self.state.committed.features)
+            listeners = await self._reopen_listeners(node_id)
+            self.raft.broker_state.directories[node_id] = directory
+            self.plan = self.plan.replace_node(config)
+            await self._launch(config, listeners)
+
+    def _begin(self, plan: Plan) -> None:
+        """Take the plan's initial state. With ``--absent-voters down``, the voters that do not run here are dead."""
+        self.plan = plan
+        self.raft = plan.quorum()
+        self.raft.on_change = self.changes.notify
+        if not plan.nodes[0].absent_voters_up:
+            voter_ids = set().union(*(node.voters for node in plan.nodes))
+            local_ids = {node.node_id for node in plan.nodes}
+            self.raft.dead |= voter_ids - local_ids
+        self._quorum_wait = QuorumWait(self.raft, self._running, self.changes, self._stopping)
+        # A fork starts in a later epoch than its original did, so it does not repeat the ids that it has inherited.
+        seed = None if plan.seed is None else f"{plan.seed}/cluster"
+        self._random = Random(derive_seed(seed, self.raft))
+
+    @contextlib.asynccontextmanager
+    async def _turn(self, node_id: int, action: Action) -> AsyncIterator[NodeLife]:
+        """Take a node's turn, for an action that its state then permits."""
+        life = self._lives.get(node_id) or NodeLife(node_id)
+        async with life.turn():
+            self._check_not_stopping()
+            life.check(action)
+            yield life
+
+    @contextlib.asynccontextmanager
+    async def _turns_of_all(self) -> AsyncIterator[None]:
+        """Take the turns of all nodes. Every caller takes them in the same order, so no two wait for each other."""
+        async with contextlib.AsyncExitStack() as turns:
+            for life in self._lives.values():
+                await turns.enter_async_context(life.turn())
+            yield
+
+    def _check_not_stopping(self) -> None:
+        if self._stopping.is_set():
+            raise ClusterStateError("the mock has stopped")
+
+    async def _launch(self, config: NodeConfig, listeners: Sequence[OpenListener]) -> None:
+        """Start a node during its turn, and return once it accepts clients. It then owns the listeners."""
+        if self._node_nursery is None:
+            await close_listeners([listeners])
+            raise ClusterStateError("the mock has stopped")
+        life = self._lives[config.node_id]
+        node = self._running.add(config, listeners, self.raft)
+        self._on_node_built()
+        on_exit = partial(self._on_node_exit, config.node_id)
+        life.launch(self._node_nursery, node, listeners, wait_for=self._quorum_wait.wait_for_work, on_exit=on_exit)
+        await life.wait_until_settled()
+
+    def _on_node_built(self) -> None:
+        """Prepare a node that has been added to `nodes`, before it serves its first request."""
+
+    def _on_node_exit(self, node_id: int) -> None:
+        self._running.remove(node_id)
+        self._hold_ports(node_id)
+
+    async def _kill(self, life: NodeLife) -> None:
+        self.raft.kill(life.node_id)
+        life.apply(Action.KILL)
+        await life.wait_until_settled()
+
+    def _resume(self, life: NodeLife) -> None:
+        self.raft.resume(life.node_id)
+        life.apply(Action.RESUME)
+
+    async def _wait_for_work(self, work: Callable[[], Awaitable[None]], leader_id: int | None = None) -> None:
+        """Wait as `QuorumWait.wait_for_work` does. A cluster that has ended does no work."""
+        if self._node_nursery is not None:
+            await self._quorum_wait.wait_for_work(self._node_nursery, work, leader_id)
+
+    def _hold_ports(self, node_id: int) -> None:
+        if not self.plan.holds_killed_ports or node_id not in self.raft.dead:
+            return
+        ports = [config.listen.port for config in self.listeners[node_id]]
+        # Another program may have been quicker, which must not end the cluster.
+        with contextlib.suppress(ListenError):
+            self._files.enter_context(hold_ports(ports))
+
+    async def _reopen_listeners(self, node_id: int) -> tuple[OpenListener, ...]:
+        """Bind the addresses of a node that is down. Raises `ListenError`."""
+        listeners_by_node = await listen_for([node_id], self.listeners[node_id])
+        return listeners_by_node[node_id]
+
+    def _get_real_broker(self, node_id: int) -> BrokerRunner:
+        if node_id not in self.real_brokers:
+            broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
+            raise ClusterStateError(
+                f"node {node_id!r} is not one of the real brokers ({broker_ids}), which new_port and properties are for"
+            )
+        return self.real_brokers[node_id]
+
+
+def _explain_ineligibility(node: NodeState) -> str:
+    """Return why a running node cannot be elected."""
+    if node.node_id not in node.voter_ids:
+        return "is not a voter"
+    if node.raft.has_majority(node.voter_ids) and node.raft.acknowledges(node.node_id):
+        return "lacks records that other voters have"
+    return "has no majority of the voters"
