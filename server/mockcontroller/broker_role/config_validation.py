@@ -6,7 +6,8 @@ these checks rejects a resource with INVALID_REQUEST (42):
 1. A duplicate resource or config, a null value, or an unknown resource type.
 2. The resource is another broker.
 3. A broker config has an invalid value, is read-only, or cannot be a cluster default.
-4. A thread count would more than double or halve.
+4. cordoned.log.dirs has a path that is not the broker's log directory.
+5. A thread count would more than double or halve.
 """
 
 from __future__ import annotations
@@ -16,11 +17,12 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from copy import copy
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar, cast
 
-from kafkaproto.common.constants import ConfigResourceType
+from kafkaproto.common.constants import CORDONED_LOG_DIRS, ConfigResourceType
 from kafkaproto.config.values import whole_number
 from kafkaproto.kraft.metadata.configs import Resource
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.cordons import check_cordon_value
 from mockcontroller.broker_role.forwarding import build_forwarded_request
 from mockcontroller.decisions.configs.changes import KNOWN_TYPES, NewValues, Result, is_known_type
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
@@ -163,6 +165,8 @@ def check_broker(node: NodeState, resource: Resource, wanted: Callable[[], NewVa
         if value is None:
             continue
         reason = check_dynamic_value(definitions, name, value, for_all=not resource.name)
+        if reason is None and name == CORDONED_LOG_DIRS:
+            reason = check_cordon_value(node, value)
         if reason is not None:
             raise ApiError(ErrorCode.INVALID_REQUEST, f"{name}: {reason}")
     check_thread_counts(node, resource, changes)

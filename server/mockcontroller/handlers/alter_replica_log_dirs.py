@@ -4,8 +4,9 @@ A mock broker has a single log directory, so a valid move changes nothing. Error
 
 1. CLUSTER_AUTHORIZATION_FAILED (31) without ALTER on CLUSTER.
 2. LOG_DIR_NOT_FOUND (57) for any other directory.
-3. UNKNOWN_TOPIC_OR_PARTITION (3).
-4. REPLICA_NOT_AVAILABLE (9) if this broker has no replica of the partition.
+3. INVALID_REPLICA_ASSIGNMENT (39) if the directory is cordoned.
+4. UNKNOWN_TOPIC_OR_PARTITION (3).
+5. REPLICA_NOT_AVAILABLE (9) if this broker has no replica of the partition.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ from kafkaproto.messages.alter_replica_log_dirs_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.cordons import is_cordoned
 from mockcontroller.broker_role.replicas import LOG_DIR, TopicAccess, respond_paced
 from mockcontroller.decisions.results import DeferredResult
 from mockcontroller.exchange.requests import RequestContext
@@ -31,6 +33,7 @@ def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> Deferred
     request = context.request.body
     assert isinstance(request, AlterReplicaLogDirsRequest)
     is_authorized = node.permits(context, AclOperation.ALTER)
+    is_directory_cordoned = is_cordoned(node.committed, node.node_id)
 
     # The request is grouped by directory, but the response by topic. The last directory named for a partition wins.
     paths_by_topic: dict[str, dict[int, str]] = {}
@@ -45,6 +48,8 @@ def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> Deferred
             return int(ErrorCode.CLUSTER_AUTHORIZATION_FAILED)
         if path != LOG_DIR:
             return int(ErrorCode.LOG_DIR_NOT_FOUND)
+        if is_directory_cordoned:
+            return int(ErrorCode.INVALID_REPLICA_ASSIGNMENT)
         code = access.check_replica(index, leader_only=False)
         if code == ErrorCode.NOT_LEADER_OR_FOLLOWER:
             return int(ErrorCode.REPLICA_NOT_AVAILABLE)

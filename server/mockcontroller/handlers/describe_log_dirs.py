@@ -14,6 +14,7 @@ from kafkaproto.messages.describe_log_dirs_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from mockcontroller.broker_role.cordons import is_cordoned
 from mockcontroller.broker_role.replicas import LOG_DIR, is_broker, respond_paced
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
@@ -25,7 +26,7 @@ from mockcontroller.state.node import NodeState
 @reads(
     ApiKey.DESCRIBE_LOG_DIRS,
     listener="broker",
-    left_out="several directories, cordoning, and the size of a real volume",
+    left_out="several directories, and the size of a real volume",
 )
 def describe_log_dirs(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Describe the broker's single log directory, in which every replica has size 0."""
@@ -57,15 +58,17 @@ def describe_log_dirs(node: NodeState, context: RequestContext) -> ReadResult | 
         return DescribeLogDirsTopic(name=topic.name, partitions=local_replicas)
 
     free_bytes = node.raft.broker_state.get_directory(node.node_id).free_bytes
-    return respond_paced(map(describe_topic, topics), partial(_build_response, free_bytes))
+    build_response = partial(_build_response, free_bytes=free_bytes, cordoned=is_cordoned(node.committed, node.node_id))
+    return respond_paced(map(describe_topic, topics), build_response)
 
 
-def _build_response(free_bytes: int, topics: list[DescribeLogDirsTopic]) -> DescribeLogDirsResponse:
+def _build_response(topics: list[DescribeLogDirsTopic], *, free_bytes: int, cordoned: bool) -> DescribeLogDirsResponse:
     result = DescribeLogDirsResult(
         log_dir=LOG_DIR,
         topics=[topic for topic in topics if topic.partitions],
         total_bytes=VOLUME_BYTES,
         usable_bytes=free_bytes,
+        is_cordoned=cordoned,
     )
     return DescribeLogDirsResponse(results=[result])
 

@@ -9,6 +9,7 @@ These are the checks of one resource, in the order that was measured on real 4.4
 4. NOT_CONTROLLER (41) for the whole request, if the node is not active and a resource has passed the checks so far.
 5. Any error of the operation itself.
 6. INVALID_CONFIG (40) with ELR enabled, if min.insync.replicas is altered for a broker or deleted cluster-wide.
+   The same for a change of cordoned.log.dirs below 4.3-IV0, or a new entry in it that no broker has forwarded.
 7. INVALID_REQUEST (42) for an invalid broker id, or an unnamed topic, group or metrics subscription.
 8. INVALID_TOPIC_EXCEPTION (17) for an invalid topic name.
 9. INVALID_CONFIG (40) for invalid values of a topic, a group or a subscription. A topic's values are checked one by one
@@ -40,6 +41,7 @@ from kafkaproto.messages import ClearElrRecord, ConfigRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
+from mockcontroller.decisions.configs.cordons import check_cordon_change
 from mockcontroller.decisions.configs.value_checks import check_values
 from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
@@ -154,7 +156,7 @@ def decide(
         current = node.pending.configs.get(resource, {})
         try:
             resource_records = list(_iter_config_records(current, resource, wanted(index)))
-            _check_records(node, resource, resource_records)
+            _check_records(node, resource, resource_records, is_forwarded=context.client.forwarded)
         except ApiError as error:
             rejections[index] = error.rejection
         else:
@@ -224,11 +226,13 @@ def _iter_config_records(current: Mapping[str, str], resource: Resource, values:
             yield ConfigRecord(resource_type=resource.type, resource_name=resource.name, name=name, value=value)
 
 
-def _check_records(node: NodeState, resource: Resource, records: Sequence[ConfigRecord]) -> None:
+def _check_records(node: NodeState, resource: Resource, records: Sequence[ConfigRecord], *, is_forwarded: bool) -> None:
     """Raise ``ApiError`` if the records fail one of the checks 6 to 10 in the module docstring."""
     is_elr_enabled = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
     if is_elr_enabled and resource.type == ConfigResourceType.BROKER:
         _check_min_isr_with_elr(resource, records)
+    if resource.type == ConfigResourceType.BROKER:
+        check_cordon_change(node, resource, records, is_forwarded=is_forwarded)
     if resource == NO_TOPIC:
         raise ApiError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
     check_name(resource)

@@ -12,10 +12,12 @@ from collections.abc import Container, Iterable, Iterator, Sequence
 from itertools import count
 from typing import NamedTuple
 
+from kafkaproto.kraft.controller_rules.release_changes import CORDONS_BLOCK_ASSIGNMENTS
 from kafkaproto.kraft.metadata.brokers import BrokerRegistration
 from kafkaproto.messages import PartitionRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.partitions.events import choose_directory
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.state.node import NodeState
@@ -68,6 +70,7 @@ class ReplicaPlacer:
         self._racks = _group_by_rack(usable, unfenced_ids)
         self._unfenced_count = len(unfenced_ids - self._cordoned)
         self._fenced_count = len(usable) - self._unfenced_count
+        self._release = node.config.release
         self._has_directories = node.pending.features.at_least(DIRECTORY_ASSIGNMENT_LEVEL)
 
     def place(self, first: int, partitions: int, replicas: int) -> list[list[int]]:
@@ -79,6 +82,8 @@ class ReplicaPlacer:
         fenced = self._fenced_count
         if not unfenced or replicas > unfenced + fenced:
             text = f"replication factor {replicas} exceeds the usable brokers: {unfenced} unfenced, {fenced} fenced"
+            if self._cordoned:
+                text += f"; all log directories of {len(self._cordoned)} broker(s) are cordoned"
             raise ApiError(ErrorCode.INVALID_REPLICATION_FACTOR, text)
         return [self._choose_brokers(index, replicas) for index in range(first, first + partitions)]
 
@@ -115,7 +120,7 @@ class ReplicaPlacer:
             problem = f"broker {min(unregistered)} is not registered"
         elif len(broker_ids) < len(replicas):
             problem = "duplicate broker"
-        elif cordoned:
+        elif cordoned and is_since(self._release, CORDONS_BLOCK_ASSIGNMENTS):
             problem = f"all log directories of broker {min(cordoned)} are cordoned"
         elif leads and broker_ids.isdisjoint(self._active):
             problem = "all its brokers are fenced"
