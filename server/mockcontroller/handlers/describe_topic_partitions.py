@@ -9,7 +9,8 @@ Errors of one topic, in this order:
 All requested topics get INVALID_REQUEST (42) if the cursor's topic is not among them or its partition is negative, and
 UNKNOWN_SERVER_ERROR (-1) if the response would start with an empty name.
 
-Topics are sorted by name. At the partition limit the response ends with a cursor for the next request.
+Topics are sorted by name. At the partition limit the response ends with a cursor for the next request. The denied
+topics from the request's cursor on follow at the end of every page, whatever the limit, so no new cursor names one.
 """
 
 from __future__ import annotations
@@ -69,7 +70,8 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
     response = DescribeTopicPartitionsResponse()
     # A page has room for at least one partition, so that the cursor always advances.
     remaining_count = max(1, min(request.response_partition_limit, MOST_PARTITIONS))
-    for name in _select_names(node, context, requested_names, first_name):
+    names, denied_names = _select_names(node, context, requested_names, first_name)
+    for name in names:
         start_index = first_index if name == first_name else 0
         if remaining_count == 0:
             response.next_cursor = Cursor(topic_name=name, partition_index=start_index)
@@ -89,31 +91,44 @@ def describe_topic_partitions(node: NodeState, context: RequestContext) -> ReadR
             response.next_cursor = Cursor(topic_name=name, partition_index=partitions[remaining_count].partition_index)
             break
         remaining_count -= len(partitions)
+
+    response.topics += _build_errors(denied_names, ErrorCode.TOPIC_AUTHORIZATION_FAILED)
     return ReadResult(response)
 
 
 def _select_names(
     node: NodeState, context: RequestContext, requested_names: set[str], first_name: str
-) -> Iterable[str]:
-    """Return the sorted topic names from ``first_name`` on. A request without names selects all visible topics."""
-    if requested_names:
-        return sorted(name for name in requested_names if name >= first_name)
-    names = node.committed.topics.names_from(first_name)
-    return (name for name in names if may_describe(node, context, name, quietly=True))
+) -> tuple[Iterable[str], list[str]]:
+    """Return the permitted and the denied topic names from ``first_name`` on, both sorted.
+
+    A request without names selects all topics, and does not reveal the denied ones.
+    """
+    if not requested_names:
+        names = node.committed.topics.names_from(first_name)
+        return (name for name in names if may_describe(node, context, name, quietly=True)), []
+
+    permitted_names: list[str] = []
+    denied_names: list[str] = []
+    for name in sorted(name for name in requested_names if name >= first_name):
+        if may_describe(node, context, name):
+            permitted_names.append(name)
+        else:
+            denied_names.append(name)
+    return permitted_names, denied_names
+
+
+def _build_errors(names: Iterable[str], code: ErrorCode) -> list[DescribeTopicPartitionsResponseTopic]:
+    return [DescribeTopicPartitionsResponseTopic(name=name, error_code=int(code)) for name in names]
 
 
 def _reject(request: DescribeTopicPartitionsRequest, code: ErrorCode) -> ReadResult:
-    topics = [DescribeTopicPartitionsResponseTopic(name=topic.name, error_code=int(code)) for topic in request.topics]
+    topics = _build_errors((topic.name for topic in request.topics), code)
     return ReadResult(DescribeTopicPartitionsResponse(topics=topics))
 
 
 def _build_topic_result(node: NodeState, context: RequestContext, name: str) -> DescribeTopicPartitionsResponseTopic:
-    """Build the result of a topic with its id or its error, but without partitions."""
+    """Build the result of a permitted topic with its id or its error, but without partitions."""
     topic = DescribeTopicPartitionsResponseTopic(name=name, is_internal=name in INTERNAL_TOPICS)
-    if not may_describe(node, context, name):
-        topic.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
-        return topic
-
     topic_id = node.committed.topics.id_of(name)
     if topic_id is not None:
         topic.topic_id = topic_id
