@@ -52,6 +52,8 @@ class ResponseQueue:
         self.sending = False
         self.last_send = -math.inf
         """When the latest `send` began, on trio's clock."""
+        self.is_discarding = False
+        """Whether the socket was released, so that `send` drops the responses."""
         self._stream = stream
         self._sent_any = False
         self._send_ended = trio.lowlevel.ParkingLot()
@@ -70,6 +72,8 @@ class ResponseQueue:
             return
 
         data = self._take_all()
+        if self.is_discarding:
+            return
         self.sending = True
         self.last_send = trio.current_time()
         # Flush the log first, so that a client with a response finds its request there.

@@ -199,9 +199,13 @@ class SessionServer(Generic[S]):
         except Exception as error:
             _log_failure(session.peer, error)
         finally:
-            self._sessions.discard(session)
-            self._session_ended.unpark_all()
-            self._eviction_candidates.pop(session, None)
+            self._forget_connection(session)
+
+    def _forget_connection(self, session: S) -> None:
+        """Stop counting a session whose stream is closed. This may be called more than once."""
+        self._sessions.discard(session)
+        self._session_ended.unpark_all()
+        self._eviction_candidates.pop(session, None)
 
     async def _close_idle_sessions(self) -> None:
         """Close idle connections. One task does this for all sessions, and sleeps until the earliest timeout."""
@@ -265,6 +269,7 @@ class SessionServer(Generic[S]):
     ) -> None:
         session = None
         try:
+            stream = _reclaim_descriptor(stream)
             # The connection is counted here and not in its task, since many may be accepted before the first task runs.
             session = await self._admit(stream, peer_name(stream), listener, background_nursery)
         finally:
@@ -327,6 +332,7 @@ class Server(SessionServer["ClientSession"]):
             access=self._security_by_listener.get(listener.name),
             on_request=self._on_request,
             watch=watch,
+            on_release=self._forget_connection,
         )
         session.answer = self._handle_request
         return session
@@ -362,6 +368,16 @@ def _accept_nowait(listener: trio.abc.Listener[trio.abc.Stream]) -> trio.SocketS
     finally:
         stdlib_socket.detach()
     return trio.SocketStream(trio.socket.from_stdlib_socket(accepted))
+
+
+def _reclaim_descriptor(stream: trio.abc.Stream) -> trio.abc.Stream:
+    """Move a connection that has a reserved descriptor to that of a client which has gone from any node, if one has."""
+    if not isinstance(stream, trio.SocketStream) or not is_reserved(stream.socket.fileno()):
+        return stream
+    # Imported only here, to keep it out of the start.
+    from mockcontroller.listener.abandoned_sockets import get_waiting_sessions
+
+    return _move_to_lowest_descriptor(stream) if get_waiting_sessions().release_abandoned() else stream
 
 
 def _move_to_lowest_descriptor(stream: trio.SocketStream) -> trio.SocketStream:

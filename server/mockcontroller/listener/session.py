@@ -19,15 +19,17 @@ sockets, and wakes the session's task only for the last three reasons or a parti
 the task reads by itself.
 
 Any error ends only its own session, with one log line. A half-closed client still gets its responses. A client that
-vanishes during a request is noticed when the response is sent, at the idle timeout, or at the connection limit.
+vanishes during a request is noticed when the response is sent, at the idle timeout, at the connection limit, or by
+``abandoned_sockets``.
 """
 
 from __future__ import annotations
 
+import contextlib
 import enum
 import logging
 import os
-from collections.abc import Awaitable
+from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -37,6 +39,7 @@ from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.kraft.controller_rules.acl_hosts import client_host
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
+from mockcontroller.listener.abandoned_sockets import get_waiting_sessions
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
 from mockcontroller.listener.departed_peers import has_peer_closed
 from mockcontroller.listener.interfaces import AnswerFunction, RequestHandler, RequestObserver
@@ -84,6 +87,7 @@ class ClientSession:
     """Serves one stream from its first byte to its end. `run` may be called once.
 
     ``access`` is the listener's security, if any. ``watch`` reads a plain socket on the session's behalf.
+    ``on_release`` gets the session if that closes its socket before it ends.
     """
 
     def __init__(
@@ -97,6 +101,7 @@ class ClientSession:
         access: ListenerSecurity | None = None,
         on_request: RequestObserver | None = None,
         watch: SocketWatch | None = None,
+        on_release: Callable[[ClientSession], None] = lambda _: None,
     ) -> None:
         self.peer = peer
         self.answer: AnswerFunction = controller.answer
@@ -132,9 +137,13 @@ class ClientSession:
         """When the current turn ends, on trio's clock."""
 
         self._watch: SocketWatch | None = None
+        self._socket: trio.socket.SocketType | None = None
         self._descriptor = _NO_DESCRIPTOR
+        self._waiting_sessions = get_waiting_sessions()
+        self._on_release = on_release
         if isinstance(stream, trio.SocketStream):
             self._watch = watch
+            self._socket = stream.socket
             self._descriptor = stream.socket.fileno()
         self._parking_lot = trio.lowlevel.ParkingLot()
         """Where the session's task sleeps while the watch serves the socket."""
@@ -183,6 +192,22 @@ class ClientSession:
         self._closed_event = trio.Event()
         self._cancel_scope.cancel()
         await self._closed_event.wait()
+
+    def release_socket(self) -> None:
+        """Close the socket of a client that has gone. Its requests are still handled, until the idle timeout."""
+        assert self._socket is not None
+        logger.info("%s: closed: the peer is gone while its request waits", self.peer)
+        if isinstance(self._stream, trio.SocketStream):
+            # Without TLS, the requests that are still in the socket can be kept too.
+            with contextlib.suppress(OSError):
+                while data := os.read(self._descriptor, _RECEIVE_BYTES):
+                    self._connection.receive(data)
+        self._socket.close()
+        self._descriptor = _NO_DESCRIPTOR
+        self._responses.is_discarding = True
+        self._stopping = True
+        self._cancel_scope.deadline = trio.current_time() + self._idle_timeout
+        self._on_release(self)
 
     def stop(self) -> None:
         """Stop after responding to the received requests."""
@@ -295,11 +320,13 @@ class ClientSession:
         """Wait for the response to the current request, and then continue with the buffered requests."""
         self._responses.send_if_next_is_late(nursery)
         reply = None
+        self._begin_wait()
         try:
             reply = await pending
         except Exception as error:
             return self._log_failure(error)
         finally:
+            self._waiting_sessions.discard(self)
             context = self._awaited_request
             self._awaited_request = None
             assert context is not None
@@ -326,11 +353,17 @@ class ClientSession:
         if reply.mute_s:
             await self._responses.send()
             self._is_muted = True
+            self._begin_wait()
             try:
                 await Mute(reply).wait()
             finally:
+                self._waiting_sessions.discard(self)
                 self._is_muted = False
         return self._handle_requests()
+
+    def _begin_wait(self) -> None:
+        if self._descriptor != _NO_DESCRIPTOR:
+            self._waiting_sessions.add(self)
 
     async def _finish(self, closed: Closed) -> None:
         """Send the remaining responses, and log why the connection is closed."""
