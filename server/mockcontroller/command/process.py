@@ -5,6 +5,7 @@ Nothing is imported before it is needed, since tests wait for the ready line.
 
 from __future__ import annotations
 
+import contextlib
 import gc
 import os
 import signal
@@ -21,13 +22,11 @@ if TYPE_CHECKING:
 
     import trio
 
+    from mockcontroller.command.stdin_watch import StdinWatch
     from mockcontroller.node.plan import Plan
 
 PROGRAM = "mock-controller"
 EXIT_FAILED = 1
-
-_STDIN_FD = 0
-_STDIN_READ_SIZE = 65536
 
 _OLDEST_GENERATION = 2
 """The garbage collector's oldest generation. Collecting it is a full collection."""
@@ -83,6 +82,12 @@ class Process:
             except ValueError as error:
                 parser.error(str(error))
 
+        self._stdin_watch: StdinWatch | None = None
+        if self._options["end_with_stdin"]:
+            from mockcontroller.command import stdin_watch
+
+            self._stdin_watch = stdin_watch.StdinWatch()
+
     def _parse_control_address(self) -> None:
         """Replace the text of ``--control`` by an ``Address``. Raises ``OptionError`` if the option can't be used."""
         from kafkaproto.protocol.addresses import Address
@@ -113,35 +118,34 @@ class Process:
 
         import trio
 
-        from mockcontroller.node.errors import RealBrokerError
-        from mockcontroller.node.ports import ListenError
-
         service = self._create_service(plan)
         # The exit code stays None until the startup has succeeded or failed.
         exit_code: int | None = None
 
         def stop() -> None:
-            service.stop()
-            has_real_brokers = plan is not None and plan.real_brokers is not None
-            if exit_code is None and has_real_brokers:
-                # Do not wait for a download, or for brokers that are still starting.
+            if exit_code is None:
+                # A start may wait for a long time: for a download, for real brokers or for its quorum.
                 process_nursery.cancel_scope.cancel()
+            else:
+                service.stop()
 
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
             async with trio.open_nursery() as process_nursery:
                 process_nursery.start_soon(_stop_on_signal, signals, stop, process_nursery.cancel_scope)
-                if self._options["end_with_stdin"]:
-                    process_nursery.start_soon(_stop_with_stdin, stop)
+                if plan is not None and plan.real_brokers is not None:
+                    # Real brokers take longer to start than the watch would wait.
+                    self._stop_with_stdin(stop)
                 async with trio.open_nursery() as service_nursery:
                     try:
                         await service.start_in(service_nursery)
-                    except (ListenError, RealBrokerError) as error:
+                    except _list_start_errors() as error:
                         exit_code = fail(str(error))
                         process_nursery.cancel_scope.cancel()
                     else:
                         exit_code = 0
                         _enable_garbage_collection()
                         _print_ready(service)
+                        self._stop_with_stdin(stop)
                 process_nursery.cancel_scope.cancel()
 
             if exit_code:
@@ -149,6 +153,20 @@ class Process:
             for fault in service.take_unmet_faults():
                 logging.getLogger("mockcontroller").warning("no request triggered the fault %s", fault)
         return 0
+
+    def _stop_with_stdin(self, stop: Callable[[], None]) -> None:
+        """With ``--end-with-stdin``, call ``stop`` in this trio run once stdin is closed."""
+        if self._stdin_watch is None:
+            return
+        import trio
+
+        token = trio.lowlevel.current_trio_token()
+
+        def stop_from_thread() -> None:
+            with contextlib.suppress(trio.RunFinishedError):
+                token.run_sync_soon(stop)
+
+        self._stdin_watch.arm(stop_from_thread)
 
     def _create_service(self, plan: Plan | None) -> Service:
         """Create the control service if ``--control`` is set, and otherwise a plain cluster."""
@@ -178,17 +196,13 @@ async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None],
         stop()
 
 
-async def _stop_with_stdin(stop: Callable[[], None]) -> None:
-    """Call ``stop`` when stdin is closed."""
-    import trio
+def _list_start_errors() -> tuple[type[Exception], ...]:
+    """Return the errors of a start that one line explains. Only a start that has failed imports them."""
+    from kafkaproto.kraft.log_reading.errors import DirectoryError
+    from mockcontroller.node.errors import RealBrokerError
+    from mockcontroller.node.ports import ListenError
 
-    def read_to_the_end() -> None:
-        while os.read(_STDIN_FD, _STDIN_READ_SIZE):
-            pass
-
-    # The thread can't be interrupted, so it is abandoned when something else ends the process.
-    await trio.to_thread.run_sync(read_to_the_end, abandon_on_cancel=True)
-    stop()
+    return DirectoryError, ListenError, RealBrokerError
 
 
 def _enable_garbage_collection() -> None:
