@@ -18,15 +18,22 @@ class DiskCommitter:
     """Commits records once they are on the disk, and once the committer ``following``, if any, has committed them.
 
     One flush writes everything that has been appended, and ``flushed`` is called after each successful flush. If the
-    disk cannot be written, the commit fails. This is logged at the first failure, and again at the recovery.
+    disk cannot be written, the commit fails. This is logged at the first failure, and again at the recovery, unless
+    ``ends_node`` returns true for the error. That function then cancels the node, and reports the error itself.
     """
 
     def __init__(
-        self, log: DiskLog, following: Committer | None = None, *, flushed: Callable[[], None] = lambda: None
+        self,
+        log: DiskLog,
+        following: Committer | None = None,
+        *,
+        flushed: Callable[[], None] = lambda: None,
+        ends_node: Callable[[OSError], bool] = lambda _: False,
     ) -> None:
         self._log = log
         self._next_committer = following
         self._on_flush = flushed
+        self._ends_node = ends_node
         self._is_failing = False
 
     async def commit(self, end_offset: int) -> None:
@@ -35,6 +42,9 @@ class DiskCommitter:
             # The thread must not be abandoned on cancellation, or the next flush would run at the same time.
             await trio.to_thread.run_sync(self._log.flush)
         except OSError as error:
+            if self._ends_node(error):
+                # A failed commit would start an election before the cancellation arrives.
+                await trio.sleep_forever()
             if not self._is_failing:
                 logger.error(  # noqa: TRY400 - a traceback says nothing about a disk error
                     "the log in %s can't be written, so nothing is committed until it can: %s",

@@ -4,10 +4,13 @@ from __future__ import annotations
 
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from pathlib import Path
 
-from kafkaproto.kraft.log_reading.errors import os_reason
+import trio
+
+from kafkaproto.kraft.log_reading.errors import DirectoryError, os_reason
 from kafkaproto.kraft.metadata.image import Image
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.committer import Committer
@@ -42,6 +45,9 @@ class Store:
         self._limits = limits
         self._lock = lock
         self._snapshot_generator: SnapshotGenerator | None = None
+        self._start_scope: trio.CancelScope | None = None
+        """Exists inside `guard_start`."""
+        self._start_error: OSError | None = None
 
     @property
     def disk_log(self) -> DiskLog | None:
@@ -56,7 +62,22 @@ class Store:
         log = self.disk_log
         if log is None:
             return following
-        return DiskCommitter(log, following, flushed=self._on_flush)
+        return DiskCommitter(log, following, flushed=self._on_flush, ends_node=self._fail_start)
+
+    @contextmanager
+    def guard_start(self) -> Iterator[None]:
+        """Cancel the block, in which the nodes start, and raise `DirectoryError` if the log cannot be written.
+
+        After the block, a node outlasts a disk that fails: it commits nothing until the disk works again.
+        """
+        try:
+            with trio.CancelScope() as self._start_scope:
+                yield
+        finally:
+            self._start_scope = None
+        if self._start_error is not None:
+            assert self.disk_log is not None
+            raise DirectoryError(self.disk_log.partition, f"can't be written: {os_reason(self._start_error)}")
 
     async def run(self, image: Callable[[], Image]) -> None:
         """Write snapshots until cancelled, if there is a log on the disk. ``image`` returns the committed state."""
@@ -85,11 +106,20 @@ class Store:
                 # Acknowledged records are on the disk already. Truncated ones may still have to be removed there.
                 log.flush()
             except OSError as error:
-                logger.error("the log could not be written at shutdown: %s", os_reason(error))  # noqa: TRY400
+                if self._start_error is None:
+                    logger.error("the log could not be written at shutdown: %s", os_reason(error))  # noqa: TRY400
             log.close()
         if self._lock is not None:
             self._lock.release()
             self._lock = None
+
+    def _fail_start(self, error: OSError) -> bool:
+        """Cancel the start because of this error, and return whether a start was in progress."""
+        if self._start_scope is None:
+            return False
+        self._start_error = error
+        self._start_scope.cancel()
+        return True
 
     def _on_flush(self) -> None:
         if self._snapshot_generator is not None:
