@@ -45,11 +45,13 @@ def load(
     report: Callable[[Progress], None] | None = None,
     unknown: UnknownRecords | None = None,
     copy: RecordCopy | None = None,
+    end_offset: int | None = None,
 ) -> LoadResult:
     """Replay the directory's newest snapshot and its log. Raises ``LoadError``, with the cause and its location.
 
     ``codec`` must have the overlays that the log was written with. ``report`` is called after each batch. With
-    ``unknown``, unknown records are counted there and skipped. ``copy`` gets the undecoded records.
+    ``unknown``, unknown records are counted there and skipped. ``copy`` gets the undecoded records. With
+    ``end_offset``, the batches of the log from that offset on are left out.
     """
     partition = directory.partition
     for attempt in range(1, TRIES + 1):
@@ -58,7 +60,12 @@ def load(
             try:
                 with pause_gc():
                     return _load_once(
-                        partition, codec or SchemaSet.bundled(), report=report, unknown=unknown, copy=copy
+                        partition,
+                        codec or SchemaSet.bundled(),
+                        report=report,
+                        unknown=unknown,
+                        copy=copy,
+                        end_offset=end_offset,
                     )
             except (FileNotFoundError, LoadError):
                 # If the files are unchanged, the next attempt would fail in the same way.
@@ -104,6 +111,7 @@ def _load_once(
     report: Callable[[Progress], None] | None,
     unknown: UnknownRecords | None,
     copy: RecordCopy | None,
+    end_offset: int | None,
 ) -> LoadResult:
     snapshot_file = next(reversed(snapshots(partition)), None)
     segments = log_segments(partition)
@@ -122,6 +130,8 @@ def _load_once(
         if snapshot_file is not None and snapshot is not None:
             _replay_snapshot(replay, snapshot, snapshot_file)
         for batch in read_log(partition, start_offset, tail=recoveries, gapless=True):
+            if end_offset is not None and batch.base_offset >= end_offset:
+                break
             replay.apply_log_batch(batch)
     except LogError as error:
         if segment_base_offset(error.file) is None:

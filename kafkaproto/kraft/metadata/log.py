@@ -177,6 +177,9 @@ class InMemoryLog:
     def keep_vote(self, epoch: int, voter_id: int, directory_id: uuid.UUID) -> None:
         """Persist the node's vote. An in-memory log does nothing; a log on disk may raise ``OSError``."""
 
+    def keep_high_watermark(self, offset: int, epoch: int) -> None:
+        """Persist the high watermark that the leader of ``epoch`` knows. An in-memory log does nothing."""
+
     def begins_after(self, offset: int, epoch: int) -> bool:
         """Return whether a follower at this offset and epoch is before the start of this log."""
         if offset < self.start_offset:

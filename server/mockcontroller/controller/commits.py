@@ -53,6 +53,12 @@ class CommitPipeline:
         self._commit_requested = trio.Event()
         self._commit_scope = trio.CancelScope()
 
+        raft = state.raft
+        is_first_start = not raft.members and state.node_id not in raft.dead
+        if is_first_start and raft.acknowledged_end > raft.high_watermark:
+            # The node's stored log ends with an uncommitted tail.
+            self.replicate(raft.acknowledged_end)
+
     def set_committer(self, committer: Committer, commit_failed: Callable[[], None]) -> None:
         """Use this committer from now on.
 
@@ -79,6 +85,8 @@ class CommitPipeline:
             if end_offset < self.log.end_offset:
                 self._commit_requested.set()
 
+            # The records reach the disk next, and may stay uncommitted there.
+            self._keep_high_watermark()
             with trio.CancelScope() as self._commit_scope:
                 apply_result: Callable[[], None]
                 try:
@@ -180,11 +188,17 @@ class CommitPipeline:
 
         if self._state.committed.end_offset > previous_end_offset:
             self._state.raft.record_commit(self._state.committed.end_offset)
+            if self._committer is not None:
+                self._keep_high_watermark()
             self._queue.notify_commit()
 
         while self._waiters and self._waiters[0].end_offset <= self._state.committed.end_offset:
             waiter = self._waiters.popleft()
             waiter.on_committed()
+
+    def _keep_high_watermark(self) -> None:
+        raft = self._state.raft
+        self.log.keep_high_watermark(raft.high_watermark, raft.epoch)
 
     def _replay_until(self, end_offset: int, image: Image) -> None:
         """Replay the batches that the image lacks up to ``end_offset``, and stop the controller if that fails.

@@ -7,6 +7,7 @@
 * ``recovery`` repairs what a crash left, before the log is continued.
 * ``disk_log`` is the log that is written to, and ``segments`` are its files.
 * ``disk_committer`` commits records once they are on the disk.
+* ``high_watermark`` tells the next start which records are committed.
 * ``snapshot_generator`` writes snapshots and removes old files.
 
 A mock imports the modules that read and write a log only for a data directory or a copy, so that a mock in memory

@@ -6,6 +6,7 @@ A directory that is rejected stays as it is, except for its lock file.
 from __future__ import annotations
 
 import logging
+import shlex
 from pathlib import Path
 
 from kafkaproto.common.command_options import OptionError
@@ -13,7 +14,7 @@ from kafkaproto.common.constants import METADATA_TOPIC_ID
 from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
-from kafkaproto.kraft.log_reading.loader import formatted_level
+from kafkaproto.kraft.log_reading.loader import formatted_level, load
 from kafkaproto.kraft.log_reading.replay import LoadResult
 from kafkaproto.kraft.metadata.features import FinalizedFeatures
 from kafkaproto.kraft.metadata.image import Image
@@ -24,6 +25,7 @@ from mockcontroller.state.raft import Raft
 from mockcontroller.storage.data_directory import KEPT_SCRAM_KEYS
 from mockcontroller.storage.disk_log import DiskLog
 from mockcontroller.storage.effective_options import EffectiveOptions
+from mockcontroller.storage.high_watermark import read_high_watermark
 from mockcontroller.storage.recovery import align, remove_leftovers
 from mockcontroller.storage.store import Store
 from mockcontroller.storage.store_builder import (
@@ -88,8 +90,12 @@ def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
     remote_voter_ids = directory.real_voters()
     # With remote voters this node need not be a voter: one may lead, and this node reports it.
     if not remote_voter_ids:
-        effective.check_voter(config)
+        _check_role(directory, effective, config)
     _check_directory_id(directory, load_result)
+    # Simulated voters acknowledge the whole log at once, so only without them can its tail stay uncommitted.
+    committed_image = None
+    if remote_voter_ids or not config.absent_voters_up:
+        committed_image = _load_committed_image(builder, directory, load_result)
 
     # All checks come before this line, and all changes to the directory after it.
     meta = _ensure_meta(builder, directory, config)
@@ -106,9 +112,33 @@ def _continue_log(builder: StoreBuilder, directory: MetadataDirectory) -> Store:
     log = builder.open_disk_log(
         directory.partition, config, load_result, start_offset=start_offset, checkpointed_epochs=checkpointed_epochs
     )
-    store = builder.build(config, effective, load_result, log, meta)
+    store = builder.build(config, effective, load_result, log, meta, committed_image=committed_image)
     store.raft.remote_voter_ids |= set(remote_voter_ids)
     return store
+
+
+def _check_role(directory: MetadataDirectory, effective: EffectiveOptions, config: NodeConfig) -> None:
+    """Raise `OptionError` unless the directory's owner can run: as a voter, or as an observer of a dynamic quorum."""
+    if config.node_id in config.voters:
+        return
+    if config.voters != effective.voters:
+        effective.check_voter(config)
+
+    problem = f"node {config.node_id} is not one of the voters {', '.join(map(str, config.voters))}"
+    remedy = f"to run a voter on a copy of its metadata, use --from {shlex.quote(str(directory.root))}"
+    if not effective.dynamic or config.node_id not in effective.image.registrations:
+        raise OptionError(f"--data-dir {directory.root}: {problem}, so it can't lead; {remedy}")
+    logger.warning("%s, so it starts as an observer and accepts no writes; %s", problem, remedy)
+
+
+def _load_committed_image(builder: StoreBuilder, directory: MetadataDirectory, loaded: LoadResult) -> Image | None:
+    """Return the image at the stored high watermark, or ``None`` if the whole log counts as committed."""
+    high_watermark = read_high_watermark(directory.root, loaded.epoch)
+    if high_watermark is None or high_watermark >= loaded.end_offset:
+        return None
+    image = load(directory, codec=builder.codec, report=builder.report, end_offset=high_watermark).image
+    # A node needs a metadata.version, so the records that begin a log always count.
+    return image if image.features.epoch >= 0 else None
 
 
 def _adopt_ids(builder: StoreBuilder, directory: MetadataDirectory) -> None:
@@ -129,7 +159,8 @@ def _check_option_matches(
     """Raise `OptionError` if an option is set to another value than its key in ``meta.properties`` has."""
     requested = builder.node_options.get(option)
     if requested is not None and str(requested).strip() != stored_value:
-        raise OptionError(f"{flag(option)} {requested}: {directory.meta_file} says {key}={stored_value}")
+        remedy = "; to run another node on a copy of its metadata, use --from" if option == "node_id" else ""
+        raise OptionError(f"{flag(option)} {requested}: {directory.meta_file} says {key}={stored_value}{remedy}")
 
 
 def _adopt_formatted_version(builder: StoreBuilder, directory: MetadataDirectory, image: Image | None = None) -> None:

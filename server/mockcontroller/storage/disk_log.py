@@ -43,6 +43,7 @@ from kafkaproto.records.state_files import (
     write_quorum_state,
 )
 from kafkaproto.sets import SchemaSet
+from mockcontroller.storage.high_watermark import HighWatermarkFile
 from mockcontroller.storage.segments import Segments
 
 REMEMBERED_BATCHES = 1024
@@ -99,6 +100,7 @@ class DiskLog(InMemoryLog):
         self.partition = partition
         self.bytes_since_snapshot = 0
         self.codec = codec or SchemaSet.bundled()
+        self._high_watermark_file = HighWatermarkFile(partition.parent)
         self._reader = BatchReader(self.codec)
         self._kraft_version = kraft_version
         self._static_voters = tuple(static_voters)
@@ -345,6 +347,10 @@ class DiskLog(InMemoryLog):
         with self._file_lock:
             self._write_quorum_state(state)
 
+    def keep_high_watermark(self, offset: int, epoch: int) -> None:
+        """Persist the high watermark that the leader of ``epoch`` knows."""
+        self._high_watermark_file.write(offset, epoch)
+
     def _write_quorum_state(self, state: QuorumStateData) -> None:
         if self._kraft_version == 0:
             # The format of a static quorum lists the voters, and has no directory id.
@@ -402,5 +408,6 @@ class DiskLog(InMemoryLog):
 
     def close(self) -> None:
         """Close the files. Batches that have not been flushed are lost."""
+        self._high_watermark_file.close()
         with self._file_lock:
             self._segments.close()

@@ -16,6 +16,7 @@ from kafkaproto.kraft.log_reading.errors import DamagedLogError, DirectoryError
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.kraft.log_reading.replay import LoadResult, Progress
 from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
+from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.kraft.metadata.quorum import ReplicaKey
 from kafkaproto.records.files import make_directory, sync_directory
@@ -132,8 +133,14 @@ class StoreBuilder:
         loaded: LoadResult,
         log: InMemoryLog,
         meta: MetaProperties | None = None,
+        *,
+        committed_image: Image | None = None,
     ) -> Store:
-        """Return the store for loaded records. ``meta`` is this node's ``meta.properties``, if the log is on disk."""
+        """Return the store for loaded records. ``meta`` is this node's ``meta.properties``, if the log is on disk.
+
+        With ``committed_image``, the records after that image are the uncommitted tail.
+        """
+        image = loaded.image if committed_image is None else committed_image
         epoch = loaded.epoch
         voted_for = None
         # The node may have seen a later epoch than its last record has, and must not vote twice in it.
@@ -153,11 +160,12 @@ class StoreBuilder:
             log,
             epoch=epoch,
             voted_for=voted_for,
-            high_watermark=loaded.end_offset,
-            image=loaded.image,
+            high_watermark=image.end_offset,
+            image=image,
             directories=list_voter_directories(loaded) | list_own_directory(meta),
             snapshots=snapshots,
         )
+        raft.acknowledged_end = loaded.end_offset
         if self.options.data_dir is not None:
             raft.persist_remote_voters = MetadataDirectory.of(self.options.data_dir).keep_real_voters
         return Store(config, raft, limits=self.options.snapshots, lock=self.lock, settled=effective)

@@ -95,7 +95,8 @@ def test_conflicting_options_exit_with_2(tmp_path: Path) -> None:
     meta = root / "meta.properties"
     help_hint = " (see mock-controller --help)"
     error = get_start_error("--data-dir", root, "--node-id", "3000", exit_code=2)
-    assert error == f"--node-id 3000: {meta} says node.id=1{help_hint}"
+    remedy = "to run another node on a copy of its metadata, use --from"
+    assert error == f"--node-id 3000: {meta} says node.id=1; {remedy}{help_hint}"
     error = get_start_error("--from", root, "--metadata-version", "15", exit_code=2)
     assert error.startswith("--metadata-version: with --from")
     assert "cannot be used with --nodes" in get_start_error("--data-dir", root, "--nodes", "1=4.2", exit_code=2)

@@ -98,7 +98,7 @@ def test_id_that_contradicts_meta_properties_is_rejected(
     root = write_cluster_directory(tmp_path)
     options = {option: value}
     text = expect_open_error(root, **options)
-    assert text == f"--{option.replace('_', '-')} {value}: {root / 'meta.properties'} says {stored}"
+    assert text.partition(";")[0] == f"--{option.replace('_', '-')} {value}: {root / 'meta.properties'} says {stored}"
 
 
 def test_directory_id_that_differs_from_the_voters_is_rejected(tmp_path: Path) -> None:
@@ -110,7 +110,7 @@ def test_directory_id_that_differs_from_the_voters_is_rejected(tmp_path: Path) -
 def test_directory_of_a_non_voter_is_rejected(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path)
     write_identity(root, node_id=4, directory_id=uuid.UUID(int=5))
-    assert "--node-id 4: not a voter of the quorum in" in expect_open_error(root)
+    assert "node 4 is not one of the voters" in expect_open_error(root)
 
 
 def test_unknown_meta_properties_version_is_rejected(tmp_path: Path) -> None:
@@ -149,7 +149,7 @@ def test_vote_is_known_after_a_restart(tmp_path: Path, dynamic: bool) -> None:
 def test_remote_voters_are_remembered_after_a_restart(tmp_path: Path) -> None:
     """Real voters are Kafka processes. A node that is no longer a voter may start if it can ask them for the leader."""
     root = write_cluster_directory(tmp_path / "d", voters=(2, 3), node_id=1)
-    assert "not a voter of the quorum" in expect_open_error(root)
+    assert "is not one of the voters" in expect_open_error(root)
 
     MetadataDirectory.of(root).keep_real_voters({3, 2})
     with using_store(root) as store:
