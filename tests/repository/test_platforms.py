@@ -22,8 +22,9 @@ DIFFERENT_ON_WINDOWS = re.compile(r"\b(?:os\.(?:read|write|dup|kill|exec[lv]p?e?
 REVIEWED_CALLS = {
     ("kafkaupgrade/commands/apply_output.py", "os.read"): "reads stdin",
     ("kafkaupgrade/commands/demo_command.py", "os.execv"): "Windows gets an error instead",
-    ("mockcontroller/command/process.py", "os.read"): "reads stdin",
     ("mockcontroller/command/real_kafka.py", "os.execv"): "Windows runs a subprocess instead",
+    ("mockcontroller/command/stdin_watch.py", "os.kill"): "ends this process, on Windows with another exit code",
+    ("mockcontroller/command/stdin_watch.py", "os.read"): "reads stdin",
     ("mockcontroller/listener/response_queue.py", "os.write"): "only under SocketWatch, on Linux",
     ("mockcontroller/listener/session.py", "os.read"): "only under SocketWatch, on Linux",
     ("mockcontroller/logs/stdio.py", "os.dup"): "only in Output, which Windows does not use",
@@ -36,6 +37,7 @@ REVIEWED_CALLS = {
         "os.kill",
     ): "only under the lock of apply, which Windows refuses",
     ("kafkaupgrade/rollout/processes/locks.py", "os.write"): "writes a file",
+    ("mockcontroller/storage/high_watermark.py", "os.write"): "writes a file",
     ("mockcontroller/storage/segments.py", "os.write"): "writes a file",
 }
 

@@ -197,8 +197,8 @@ class ClientSession:
         """Close the socket of a client that has gone. Its requests are still handled, until the idle timeout."""
         assert self._socket is not None
         logger.info("%s: closed: the peer is gone while its request waits", self.peer)
-        if isinstance(self._stream, trio.SocketStream):
-            # Without TLS, the requests that are still in the socket can be kept too.
+        if self._watch is not None:
+            # A watched socket has no TLS, so the requests that are still in it can be kept too.
             with contextlib.suppress(OSError):
                 while data := os.read(self._descriptor, _RECEIVE_BYTES):
                     self._connection.receive(data)

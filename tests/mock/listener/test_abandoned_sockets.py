@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import socket
 import subprocess
+import sys
 from collections.abc import Iterable
 
 import pytest
@@ -86,6 +87,7 @@ async def test_sockets_are_released_and_their_requests_are_handled_later(cause: 
         await cluster.wait_for(lambda: all(map(cluster.cluster.state.committed.topics.find, names)))
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux reports a close that is behind unread data")
 async def test_release_keeps_unread_requests_and_a_recent_half_closed_client(nursery: trio.Nursery) -> None:
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
