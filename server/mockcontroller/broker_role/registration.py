@@ -26,6 +26,7 @@ from kafkaproto.messages import PartitionChangeRecord, UnregisterBrokerRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.levels import DIRECTORY_ASSIGNMENT_LEVEL
 from kafkaproto.protocol.releases import release_facts
+from mockcontroller.broker_role.cordons import iter_cordon_changes
 from mockcontroller.decisions.broker_records import FENCED, UNFENCED, data_batch, fencing_record, shutdown_record
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, RECOVERED, PartitionChange
 from mockcontroller.decisions.partitions.events import (
@@ -53,6 +54,10 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     real_ids = list_real_brokers(node)
     if mock_ids and real_ids:
         return [data_batch(node, *_hand_over_replicas(node, mock_ids, real_ids))]
+
+    # A broker that has registered again is cordoned before it is unfenced, so that it gets no replica in between.
+    if cordon_changes := list(iter_cordon_changes(node)):
+        return [data_batch(node, *cordon_changes)]
 
     if not real_ids and not broker_state.is_replaced:
         for broker_id, endpoints in broker_state.endpoints.items():

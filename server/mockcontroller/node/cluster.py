@@ -5,6 +5,7 @@ Once started, every node accepts clients, and if there is a leader, all are regi
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Callable, Mapping
 from functools import partial
 from typing import TYPE_CHECKING
@@ -117,7 +118,8 @@ class Cluster(ClusterNodes):
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Start in a nursery, and run there until `stop`. Returns once clients can connect to every node.
 
-        Raises `ListenError` if an address cannot be bound, or `RealBrokerError`. Nothing is left open then.
+        Raises `ListenError` if an address cannot be bound, ``DirectoryError`` if the log cannot be written, or
+        `RealBrokerError`. Nothing is left open then.
         """
         self._nursery = nursery
         node_ids = [node.node_id for node in self.plan.nodes]
@@ -129,7 +131,8 @@ class Cluster(ClusterNodes):
             raise
         for node_id, listeners in open_listeners.items():
             self.listeners[node_id] = tuple(listener.config for listener in listeners)
-        await nursery.start(self._run, open_listeners)
+        with contextlib.nullcontext() if self.plan.store is None else self.plan.store.guard_start():
+            await nursery.start(self._run, open_listeners)
         await self._start_real_brokers(nursery)
 
     def stop(self) -> None:
