@@ -29,7 +29,7 @@ import contextlib
 import enum
 import logging
 import os
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Coroutine
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
@@ -451,6 +451,11 @@ class ClientSession:
 
         try:
             await self._parking_lot.park()
+        except trio.Cancelled:
+            # The watch may have handled a request since the cancellation. Its coroutine would warn that it never ran.
+            if isinstance(self._wake_reason, Coroutine):
+                self._wake_reason.close()
+            raise
         finally:
             watch.unwatch(self._descriptor)
 
