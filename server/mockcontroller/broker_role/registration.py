@@ -1,6 +1,6 @@
 """Registers mock nodes as brokers while no real broker is unfenced.
 
-A node with a broker listener registers under its own id at each start, like a combined node, with one log directory.
+A node with a broker listener registers under its own id at each start, with one log directory.
 Its replicas are empty, so they join the ISR at once, which also completes reassignments.
 
 Once a real broker is unfenced, it takes over the replicas of the mock nodes, which are unregistered. Otherwise they

@@ -1,4 +1,4 @@
-"""Keeps the broker registrations of combined mock nodes up to date.
+"""Keeps the broker registrations of mock nodes up to date, whether or not they are controllers too.
 
 After each commit, the active controller writes the records that ``broker_role.registration`` builds.
 """
@@ -72,7 +72,7 @@ class CombinedNodes:
 
 
 async def fence_stopped_broker(raft: Raft, broker_id: int) -> None:
-    """Fence the broker of a combined node that shuts down gracefully, so that its partitions move at once."""
+    """Fence the broker of a node that shuts down gracefully, so that its partitions move at once."""
     leader = raft.committing_leader
     if leader is not None:
         # If this fails, the broker is fenced when its session expires.

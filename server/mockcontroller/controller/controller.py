@@ -125,11 +125,8 @@ class Controller:
         elections = create_periodic_elections(self._state, self._queue)
         self._timers = [fencing.watch, *(election.watch for election in elections)]
         self._combined_nodes: CombinedNodes | None = None
-        if self._state.raft.broker_state.endpoints:
-            # Imported only here, because most mocks have no broker role.
-            from mockcontroller.controller.combined_nodes import CombinedNodes
-
-            self._combined_nodes = CombinedNodes(self._state, self._queue)
+        self._queue.on_commit(self._watch_brokers)
+        self._watch_brokers()
         self._dispatcher: RequestDispatcher | None = None
 
     @property
@@ -197,6 +194,11 @@ class Controller:
                 self.commit_by(self._initial_committer)
             for timer in self._timers:
                 self._queue.start_soon(timer.run)
+            broker_only_ids = self._state.raft.broker_state.broker_only_ids
+            if self.config.is_controller:
+                broker_only_ids.discard(self.node_id)
+            else:
+                broker_only_ids.add(self.node_id)
             self._state.raft.join(self._leadership)
             task_status.started()
 
@@ -238,6 +240,10 @@ class Controller:
         """
         await self._registration.register(endpoints)
 
+    async def find_leader(self) -> None:
+        """Look for the leader, as a node without the controller role does in place of `register_self`."""
+        await self._queue.submit(self._leadership.find_leader)
+
     def commit_by(self, committer: Committer) -> None:
         """Use this committer from now on. Until a committer is set, records are committed at once."""
         self._pipeline.set_committer(committer, self._leadership.commit_failed)
@@ -275,6 +281,15 @@ class Controller:
     def hand_over(self) -> None:
         """Resign, so that the next voter leads. Does nothing if this node does not lead."""
         self._leadership.hand_over()
+
+    def _watch_brokers(self) -> None:
+        """Begin to keep the local brokers registered once there is one, which may start long after this node."""
+        if self._combined_nodes is None and self._state.raft.broker_state.endpoints:
+            # Imported only here, because most mocks have no broker role.
+            from mockcontroller.controller.combined_nodes import CombinedNodes
+
+            # The callbacks that this registers during a commit are called for that commit too.
+            self._combined_nodes = CombinedNodes(self._state, self._queue)
 
     async def _answer_after(self, event: trio.Event, context: RequestContext) -> Reply:
         await event.wait()

@@ -46,7 +46,10 @@ class FaultReach:
         return self.broker_ids if self.is_proxied else ()
 
     def check(self, parameters: Mapping[str, Any]) -> None:
-        """Raise `OptionError` for a fault that asks of a real broker what only a mock node can do."""
+        """Raise `OptionError` for a fault that asks of a broker what only a controller or a mock node can do."""
+        elected_id = parameters.get("elect")
+        if elected_id is not True and any(node.node_id == elected_id and not node.is_controller for node in self.nodes):
+            raise OptionError(f"fault: elect={elected_id}: that node has only the broker role, so it can't lead")
         for action in ("elect", "kill"):
             target_id = parameters.get(action)
             # True means that the action names no node, but it compares equal to the broker id 1.
@@ -88,6 +91,8 @@ class FaultReach:
             yield f"{lag} does not apply to real brokers; use --broker-listen without --real-brokers"
         if lag and "broker" not in self._listener_kinds:
             yield f"{lag} applies to broker listeners, so it needs --broker-listen"
+        if lag and any(node.node_id == parameters.get("node") and not node.is_broker for node in self.nodes):
+            yield f"{lag} applies to broker listeners, and node {parameters['node']} has only the controller role"
         api = parameters.get("api")
         if lag and api and not any(api_keys()[api] in apis["broker"] for apis in self._apis_by_node.values()):
             yield f"{lag} applies to broker listeners, which do not serve {api}"
@@ -143,9 +148,10 @@ class FaultReach:
     def _list_mock_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:
         """Return the API's version range at each listener of that mock node, or of all nodes for ``None``."""
         ranges = []
-        for serving_id, apis in self._apis_by_node.items():
-            if node_id in (None, serving_id):
-                ranges += [apis[kind][key] for kind in self._listener_kinds if key in apis[kind]]
+        for node in self.nodes:
+            if node_id in (None, node.node_id):
+                apis = self._apis_by_node[node.node_id]
+                ranges += [apis[kind][key] for kind in node.roles & self._listener_kinds if key in apis[kind]]
         return ranges
 
     def _list_proxy_ranges(self, key: int, node_id: int | None) -> list[_VersionRange]:

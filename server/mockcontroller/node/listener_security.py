@@ -5,7 +5,7 @@ Imported only if a security option is given.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from contextlib import suppress
 from os import PathLike
 from pathlib import Path
@@ -30,26 +30,29 @@ def build_security(listeners: Sequence[ListenerConfig], options: Mapping[str, An
     Raises ValueError with a one-line message.
     """
     users = _parse_users(options.get("sasl_user", ()))
-    client_files = None
+    add_keys = client_files = None
     if "tls" in options:
-        listeners, client_files = _add_generated_keys(listeners, users, options.get("tls_dir"))
+        add_keys, client_files = _generate_keys(listeners, users, options.get("tls_dir"))
     elif "tls_dir" in options:
         raise OptionError("--tls-dir requires --tls auto")
 
-    security_by_name = {listener.name: ListenerSecurity(listener, users) for listener in listeners}
-    if users and not any(security.requires_sasl for security in security_by_name.values()):
+    def build_access(configs: Iterable[ListenerConfig]) -> dict[str, ListenerSecurity]:
+        access = {}
+        for listener in configs:
+            security = ListenerSecurity(listener if add_keys is None else add_keys(listener), users)
+            if security.tls is not None or security.requires_sasl:
+                access[listener.name] = security
+        return access
+
+    secured_listeners = build_access(listeners)
+    if users and not any(security.requires_sasl for security in secured_listeners.values()):
         raise OptionError("--sasl-user: no listener uses SASL according to listener.security.protocol.map")
-    secured_listeners = {
-        name: security
-        for name, security in security_by_name.items()
-        if security.tls is not None or security.requires_sasl
-    }
 
     if client_files is None:
         peer_settings = _build_peer_settings(listeners[0])
     else:
         peer_settings = client_files.settings
-    return Security(access=secured_listeners, client_files=client_files, to_others=peer_settings)
+    return Security(secured_listeners, client_files, to_others=peer_settings, build_access=build_access)
 
 
 def _build_peer_settings(listener: ListenerConfig) -> Mapping[str, str]:
@@ -78,18 +81,16 @@ def _parse_users(entries: str | Iterable[str]) -> dict[str, str]:
     return users
 
 
-def _add_generated_keys(
+def _generate_keys(
     listeners: Sequence[ListenerConfig], users: Mapping[str, str], directory: str | PathLike[str] | None
-) -> tuple[Sequence[ListenerConfig], ClientFiles]:
+) -> tuple[Callable[[ListenerConfig], ListenerConfig], ClientFiles]:
     """Generate a key for the TLS listeners that have none.
 
-    Returns all listeners, and the files with which clients connect to the first listener that got the key.
+    Returns a function that gives it to such a listener, and the files with which clients connect to the first of them.
     """
     from mockcontroller.security.auto_tls import CertificateAuthority, ClientFiles
 
-    keyless_listeners = [
-        listener for listener in listeners if listener.protocol.endswith("SSL") and not _has_store(listener, "keystore")
-    ]
+    keyless_listeners = list(filter(_needs_key, listeners))
     if not keyless_listeners:
         raise OptionError("--tls: no listener needs a key; each is in plain text, or has an ssl.keystore of its own")
 
@@ -99,15 +100,19 @@ def _add_generated_keys(
     client_settings = _build_client_settings(keyless_listeners[0], authority, users)
     client_files = ClientFiles(authority.certificate, client_settings, path)
 
-    updated_listeners = []
-    for listener in listeners:
-        if listener in keyless_listeners:
-            settings = Settings({**listener.settings, **key_settings})
-            if not _has_store(listener, "truststore"):
-                settings.update(authority.trust_store())
-            listener = listener._replace(settings=settings)
-        updated_listeners.append(listener)
-    return updated_listeners, client_files
+    def add_keys(listener: ListenerConfig) -> ListenerConfig:
+        if not _needs_key(listener):
+            return listener
+        settings = Settings({**listener.settings, **key_settings})
+        if not _has_store(listener, "truststore"):
+            settings.update(authority.trust_store())
+        return listener._replace(settings=settings)
+
+    return add_keys, client_files
+
+
+def _needs_key(listener: ListenerConfig) -> bool:
+    return listener.protocol.endswith("SSL") and not _has_store(listener, "keystore")
 
 
 def _has_store(listener: ListenerConfig, store: str) -> bool:

@@ -1,7 +1,9 @@
 """One mock node: a controller, and the server of its listeners.
 
-If a leader can commit, the node's registration is committed before it accepts a connection; otherwise Java clients
+If a leader can commit, the node's registrations are committed before it accepts a connection; otherwise Java clients
 would wait 60 s. The caller opens the listeners.
+
+A node with only the broker role has a `Controller` too, which replays the log and serves its broker listeners.
 """
 
 from __future__ import annotations
@@ -50,6 +52,14 @@ class Security(NamedTuple):
     """The generated files for clients."""
     to_others: Mapping[str, str] = MappingProxyType({})
     """The client settings for connections to remote controllers."""
+    build_access: Callable[[Iterable[ListenerConfig]], Mapping[str, ListenerSecurity]] = lambda _: {}
+    """Builds the entries of ``access`` for further listeners, with the same users and generated key."""
+
+    def name_protocol(self, listener_name: str) -> str:
+        """Return the name of a listener's security protocol."""
+        access = self.access.get(listener_name)
+        transport = "PLAINTEXT" if access is None or access.tls is None else "SSL"
+        return f"SASL_{transport}" if access is not None and access.requires_sasl else transport
 
     def authenticates(self, listeners: Iterable[ListenerConfig]) -> bool:
         """Return whether each of these listeners serves only authenticated clients."""
@@ -99,6 +109,7 @@ class Node:
             from mockcontroller.node.overlay_adapter import OverlayAdapter
 
             self.handler = OverlayAdapter(self.controller, config.values["overlay"])
+        self.controller.state.controller_protocol = security.name_protocol(config.listener_name)
         release = self.controller.config.release
         access = {name: _adapt_to_release(shared, release) for name, shared in security.access.items()}
         self.server = Server(self.handler, limits=limits, access=access, on_request=on_request)
@@ -111,11 +122,12 @@ class Node:
     def is_connected(self, node_id: int) -> bool:
         """Return whether another controller is known to be running.
 
-        It is if it belongs to the same quorum in this process, or if the connection by which it registered is still
-        open.
+        It is if it belongs to the same quorum in this process and has the controller role, or if the connection by
+        which it registered is still open.
         """
         state = self.controller.state
-        return node_id in state.raft.members or state.registered_by.get(node_id) in self.server.peers
+        is_local = node_id in state.raft.members and node_id not in state.raft.broker_state.broker_only_ids
+        return is_local or state.registered_by.get(node_id) in self.server.peers
 
     async def run(
         self,
@@ -148,9 +160,12 @@ class Node:
         self.server.stop()
 
     async def _register(self) -> None:
-        listeners = self.controller.state.listeners
-        controller_endpoints = [endpoint_of(listener) for listener in listeners if listener.kind == "controller"]
-        await self.controller.register_self(*controller_endpoints)
+        if self.config.is_controller:
+            listeners = self.controller.state.listeners
+            endpoints = [endpoint_of(listener) for listener in listeners if listener.kind == "controller"]
+            await self.controller.register_self(*endpoints)
+        else:
+            await self.controller.find_leader()
         await self.controller.register_brokers(hang_up=partial(self.server.close_connections, "broker"))
 
     async def _probe_peer(self, host: str, port: int, seconds: float) -> ApiVersionsResponse | None:

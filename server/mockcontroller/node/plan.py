@@ -7,7 +7,8 @@ write a disk are imported only for ``--data-dir`` and for copies of other cluste
 from __future__ import annotations
 
 import time
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from functools import cache, partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.common.command_options import OptionError
@@ -15,8 +16,8 @@ from kafkaproto.protocol.releases import release_facts, release_number, release_
 from mockcontroller.listener.limits import Limits
 from mockcontroller.node.node import OPEN_TO_ALL, Security
 from mockcontroller.options.configs import check_replicas
-from mockcontroller.options.listeners import OF_SECURITY, listeners_of
-from mockcontroller.options.node import NodeConfig, ids_of
+from mockcontroller.options.listeners import OF_SECURITY, build_default_broker_listener, listeners_of
+from mockcontroller.options.node import NodeConfig, Roles, ids_of
 from mockcontroller.options.scenario import warn_of_process_options, with_scenario
 from mockcontroller.options.table import OF_ONE_NODE, check, get_or_default
 from mockcontroller.state.raft import Raft
@@ -25,6 +26,7 @@ if TYPE_CHECKING:
     from mockcontroller.faults.reach import FaultReach
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
+    from mockcontroller.security.listener_security import ListenerSecurity
     from mockcontroller.storage.store import Store
 
 STORED = frozenset({"data_dir", "from_", "from_controller"})
@@ -32,6 +34,9 @@ STORED = frozenset({"data_dir", "from_", "from_controller"})
 
 _Fault = str | Mapping[str, object]
 """A fault as the user writes it: a string, or a mapping of its parameters."""
+
+_SecuredListener = tuple["ListenerConfig", Mapping[str, "ListenerSecurity"]]
+"""A listener, and its entry for `Security.access`, if it has one."""
 
 
 class Plan(NamedTuple):
@@ -43,7 +48,9 @@ class Plan(NamedTuple):
     """Whether the nodes come from ``--nodes``, even if it names only one."""
     limits: Limits
     listeners: tuple[ListenerConfig, ...]
-    """The listeners that every node has, each node at its own ports. The first is a controller listener."""
+    """The listeners that the options give. The first is a controller listener. `listeners_of` has those of a node."""
+    get_default_broker_listener: Callable[[], _SecuredListener]
+    """Returns the listener of a broker if the options give none. It is built at the first call, for all brokers."""
     seed: int | None = None
     first_epoch: int = 1
     """The first leader epoch of a new log.
@@ -73,6 +80,35 @@ class Plan(NamedTuple):
             return ()
         return brokers.node_ids
 
+    @property
+    def default_roles(self) -> Roles:
+        """The roles of a node that has none of its own: controller, and also broker if the options give a listener."""
+        return frozenset(listener.kind for listener in self.listeners)
+
+    def listeners_of(self, config: NodeConfig) -> tuple[ListenerConfig, ...]:
+        """Return the listeners of a node's roles, controller listeners first. The node need not be one of `nodes`.
+
+        Raises ValueError if the security options do not fit the default broker listener that the node needs.
+        """
+        listeners = tuple(listener for listener in self.listeners if listener.kind in config.roles)
+        if config.roles <= self.default_roles:
+            return listeners
+        broker_listener, _ = self.get_default_broker_listener()
+        return (*listeners, broker_listener)
+
+    def security_of(self, config: NodeConfig) -> Security:
+        """Return the security that covers the listeners of a node. Raises as `listeners_of` does."""
+        if config.roles <= self.default_roles:
+            return self.security
+        _, access = self.get_default_broker_listener()
+        return self.security._replace(access={**self.security.access, **access})
+
+    def list_used_listeners(self) -> list[ListenerConfig]:
+        """Return each listener that at least one node has."""
+        nodes_by_roles = {node.roles: node for node in self.nodes}
+        by_name = {listener.name: listener for node in nodes_by_roles.values() for listener in self.listeners_of(node)}
+        return list(by_name.values())
+
     def replace_node(self, config: NodeConfig) -> Plan:
         """Return the plan with this config for the node of its id."""
         return self._replace(nodes=tuple(config if node.node_id == config.node_id else node for node in self.nodes))
@@ -83,11 +119,11 @@ class Plan(NamedTuple):
 
         brokers = self.real_brokers
         if brokers is None:
-            return FaultReach(self.nodes, self.listeners)
+            return FaultReach(self.nodes, self.list_used_listeners())
         releases = (release_of(settings.version) for settings in brokers.settings_by_id.values())
         return FaultReach(
             self.nodes,
-            self.listeners,
+            self.list_used_listeners(),
             brokers.node_ids,
             broker_release=release_facts(max(releases, key=release_number)),
             is_proxied=bool(brokers.proxies),
@@ -132,18 +168,25 @@ class Plan(NamedTuple):
         limits = _build_limits(options)
         faults = _parse_faults(options["fault"]) if "fault" in options else ()
         security = _build_security(options, listeners)
-        properties = _read_applied_properties(options, listeners)
+        properties = _read_applied_properties(options)
         killed = ids_of(options.get("killed", ()), "--killed")
+
+        is_stored = not STORED.isdisjoint(options)
+        keeps_scram_keys = is_stored and security.authenticates(listeners)
+        get_default_broker_listener = cache(
+            partial(_build_default_broker_listener, options, listeners, security, must_authenticate=keeps_scram_keys)
+        )
 
         # A store locks its directory, so any later failure must close the store.
         store = None
-        if STORED & options.keys():
-            nodes, store = _load_nodes(options, listeners[0].name, keeps_scram_keys=security.authenticates(listeners))
+        if is_stored:
+            nodes, store = _load_nodes(options, listeners[0].name, keeps_scram_keys=keeps_scram_keys)
         else:
             nodes = _build_nodes(options, listeners[0].name)
         nodes = tuple(node._replace(configs=node.configs._replace(properties=properties)) for node in nodes)
 
         # A stored log may know the controller listener by another name.
+        configured_listeners = listeners
         if nodes[0].listener_name not in {listener.name for listener in listeners}:
             listeners, security = _rename_controller_listener(listeners, security, nodes[0].listener_name)
 
@@ -152,6 +195,7 @@ class Plan(NamedTuple):
             several="nodes" in options,
             limits=limits,
             listeners=listeners,
+            get_default_broker_listener=get_default_broker_listener,
             seed=options.get("seed"),
             first_epoch=_choose_first_epoch(options),
             store=store,
@@ -159,7 +203,10 @@ class Plan(NamedTuple):
             faults=faults,
             killed=killed,
         )
+        plan = plan._replace(nodes=tuple(node.with_default_roles(plan.default_roles) for node in nodes))
         try:
+            # This builds the default broker listener if a node needs it, so that its errors are those of the options.
+            _warn_of_ignored_overrides(options, [*configured_listeners, *plan.list_used_listeners()])
             # The brokers are added first, because faults and replica counts are checked against them.
             plan = _add_real_brokers(plan, options)
             _check_against_nodes(plan)
@@ -227,18 +274,38 @@ def _build_security(options: Mapping[str, Any], listeners: Sequence[ListenerConf
     return build_security(listeners, options)
 
 
-def _read_applied_properties(
-    options: Mapping[str, Any], listeners: Sequence[ListenerConfig]
-) -> tuple[tuple[str, str], ...]:
-    """Return the static configs that take effect as pairs of name and value, and warn of ignored overrides."""
+def _build_default_broker_listener(
+    options: Mapping[str, Any], listeners: Sequence[ListenerConfig], security: Security, *, must_authenticate: bool
+) -> _SecuredListener:
+    """Build the listener of brokers for options that give none. Raises ValueError with a one-line message.
+
+    ``must_authenticate`` is set if a stored log has kept its SCRAM keys because all ``listeners`` authenticate.
+    """
+    listener = build_default_broker_listener(options, listeners)
+    access = security.build_access([listener])
+    if must_authenticate and not Security(access).authenticates([listener]):
+        raise OptionError(
+            f"the broker listener {listener.name} would admit unauthenticated clients to a log that was loaded for "
+            "authenticated ones; secure it like the controller listener, or start the mock with --broker-listen"
+        )
+    return listener, access
+
+
+def _read_applied_properties(options: Mapping[str, Any]) -> tuple[tuple[str, str], ...]:
+    """Return the static configs that take effect, as pairs of name and value."""
     if options.keys().isdisjoint(("config", "override")):
         return ()
-    from mockcontroller.options.node_settings import NodeSettings
     from mockcontroller.options.static_configs import read_static_configs
 
-    configs = read_static_configs(options)
+    return tuple(read_static_configs(options).items())
+
+
+def _warn_of_ignored_overrides(options: Mapping[str, Any], listeners: Sequence[ListenerConfig]) -> None:
+    if "override" not in options:
+        return
+    from mockcontroller.options.node_settings import NodeSettings
+
     NodeSettings(options).warn_of_ignored_overrides(listeners)
-    return tuple(configs.items())
 
 
 def _rename_controller_listener(
@@ -261,12 +328,30 @@ def _add_real_brokers(plan: Plan, options: Mapping[str, Any]) -> Plan:
         return plan
     from mockcontroller.node.real_brokers.config import add_real_brokers
 
+    _check_roles_with_real_brokers(plan.nodes)
     return add_real_brokers(
         plan,
         number=options["real_brokers"],
         entries=options.get("real_broker_property", ()),
         proxied=options.get("proxy_brokers", False),
     )
+
+
+def _check_roles_with_real_brokers(nodes: Sequence[NodeConfig]) -> None:
+    """Raise `OptionError` for roles that cannot work with real brokers, which replace all mock brokers."""
+    for node in nodes:
+        if node.is_broker and node.values["roles"] is not None:
+            raise OptionError(
+                f"--real-brokers cannot be used with the broker role of node {node.node_id}, since real brokers "
+                "replace mock ones; remove one of the two"
+            )
+    # Only a mock broker takes the partitions of such a topic, and later hands them to the real brokers.
+    for name, partitions, replicas in nodes[0].configs.topics:
+        if replicas is None and not any(node.is_broker for node in nodes):
+            raise OptionError(
+                f"--topic {name}: with --real-brokers and only controller roles, give its replicas, as in "
+                f"{name}:{partitions}:1"
+            )
 
 
 def _check_against_nodes(plan: Plan) -> None:
@@ -281,10 +366,8 @@ def _check_against_nodes(plan: Plan) -> None:
 
     if plan.real_brokers is not None:
         broker_count = len(plan.real_brokers.node_ids)
-    elif any(listener.kind == "broker" for listener in plan.listeners):
-        broker_count = len(node_ids)
     else:
-        broker_count = 0
+        broker_count = sum(node.is_broker for node in plan.nodes)
     check_replicas(plan.nodes[0].configs.topics, broker_count)
 
 

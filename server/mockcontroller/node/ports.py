@@ -6,14 +6,14 @@ import errno
 import os
 import socket
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from contextlib import ExitStack
 
 import trio
 
 from kafkaproto.protocol.addresses import LOOPBACK_HOSTS, PORT_MAX, Address
 from mockcontroller.listener.server import OpenListener, open_listeners
-from mockcontroller.options.listener_config import ListenerConfig, loopback_of
+from mockcontroller.options.listener_config import ListenerConfig, ListenerKind, loopback_of
 
 _ANY_PORT = 0
 _PORTS_TRIED = 1000
@@ -28,31 +28,56 @@ class ListenError(OSError):
         super().__init__(f"can't listen on {address}: {_describe_bind_error(error)}")
 
 
+class _Row:
+    """One configured listener, the nodes that have it, and their open listeners in the same order."""
+
+    def __init__(self, config: ListenerConfig) -> None:
+        self.config = config
+        self.node_ids: list[int] = []
+        self.listeners: list[OpenListener] = []
+
+    def get_listener(self, node_id: int) -> OpenListener:
+        return self.listeners[self.node_ids.index(node_id)]
+
+
 async def listen_for(
     node_ids: Sequence[int], configs: Iterable[ListenerConfig], *, reserved: Iterable[ListenerConfig] = ()
 ) -> dict[int, tuple[OpenListener, ...]]:
-    """Open every listener for each node, and return them by node id, with the bound ports in their configs.
+    """Open the same listeners for each node, as `listen_for_each` does."""
+    return await listen_for_each(dict.fromkeys(node_ids, tuple(configs)), reserved=reserved)
 
-    The first node gets the configured addresses, and each later node the next free ports. Where a port is 0, each
-    node gets any free port. No node gets the address of a ``reserved`` listener, which the caller opens afterwards.
-    Raises `ListenError` if a listener cannot be opened, after closing the others.
+
+async def listen_for_each(
+    configs_by_node: Mapping[int, Sequence[ListenerConfig]], *, reserved: Iterable[ListenerConfig] = ()
+) -> dict[int, tuple[OpenListener, ...]]:
+    """Open the listeners of each node, and return them by node id, with the bound ports in their configs.
+
+    Of the nodes that have the same listener, the first gets its configured address, and each later one the next free
+    port. Where a port is 0, each node gets any free port. No node gets the address of a ``reserved`` listener, which
+    the caller opens afterwards. Raises `ListenError` if a listener cannot be opened, after closing the others.
     """
-    rows: list[tuple[ListenerConfig, list[OpenListener]]] = [(config, []) for config in configs]
-    reserved_rows: list[tuple[ListenerConfig, list[OpenListener]]] = [(config, []) for config in reserved]
+    rows: dict[tuple[str, ListenerKind], _Row] = {}
+    for node_id, configs in configs_by_node.items():
+        for config in configs:
+            rows.setdefault((config.name, config.kind), _Row(config)).node_ids.append(node_id)
+    reserved_rows = [_Row(config) for config in reserved]
     try:
         # The configured ports come first, since a search for a free port could take one of them.
-        for config, listeners in rows + reserved_rows:
-            if node_ids and config.listen.port != _ANY_PORT:
-                listeners.append(await _open_next(config, listeners))
-        for config, listeners in rows:
-            while len(listeners) < len(node_ids):
-                listeners.append(await _open_next(config, listeners))
+        for row in (*rows.values(), *reserved_rows):
+            if row.config.listen.port != _ANY_PORT:
+                row.listeners.append(await _open_next(row.config, row.listeners))
+        for row in rows.values():
+            while len(row.listeners) < len(row.node_ids):
+                row.listeners.append(await _open_next(row.config, row.listeners))
     except BaseException:
-        await close_listeners(listeners for _, listeners in rows)
+        await close_listeners(row.listeners for row in rows.values())
         raise
     finally:
-        await close_listeners(listeners for _, listeners in reserved_rows)
-    return {node_id: tuple(listeners[index] for _, listeners in rows) for index, node_id in enumerate(node_ids)}
+        await close_listeners(row.listeners for row in reserved_rows)
+    return {
+        node_id: tuple(rows[config.name, config.kind].get_listener(node_id) for config in configs)
+        for node_id, configs in configs_by_node.items()
+    }
 
 
 async def close_listeners(listeners_of_nodes: Iterable[Iterable[OpenListener]]) -> None:

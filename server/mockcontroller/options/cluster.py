@@ -2,7 +2,7 @@
 
 This is an example of ``--nodes``::
 
-    3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched/static-voters=3000+9990/guards=static
+    3000=4.2/patched,3001=4.2/vanilla,3002=4.4/patched/static-voters=3000+9990/guards=static,1=4.4/roles=broker
 """
 
 from __future__ import annotations
@@ -10,12 +10,13 @@ from __future__ import annotations
 import random
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from itertools import product
 from typing import Any
 
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
-from mockcontroller.options.node import NODES_MAX, NodeConfig, StaleRegistration
+from mockcontroller.options.node import NODES_MAX, NodeConfig, Roles, StaleRegistration, parse_roles
 from mockcontroller.options.table import OPTIONS, Option, default_of
 
 _EXPECTED_FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
@@ -38,17 +39,19 @@ def node_configs(
     """Return the configs of the nodes in the order in which they start.
 
     The first voter leads, and has the stale registrations. All nodes have the same cluster id, kind of quorum,
-    metadata.version and voters. By default metadata.version is the latest that every node knows, and all nodes are
-    voters. In a static quorum a node may have its own list of voters.
+    metadata.version and voters. By default metadata.version is the latest that every node knows, and all
+    controllers are voters. In a static quorum a node may have its own list of voters.
 
     Every node has ``behaviour`` and the ``shared`` options, unless its entry in ``nodes`` has another value. Raises
     ``OptionError`` with a one-line message.
     """
     entries = _parse_entries(nodes)
-    node_ids = [entry.node_id for entry in entries]
+    controller_ids = [entry.node_id for entry in entries if entry.roles is None or "controller" in entry.roles]
+    if not controller_ids:
+        raise OptionError("--nodes: at least one node must have the controller role")
     stale_registrations = StaleRegistration.parse_all(register)
     for registration in stale_registrations:
-        if str(registration.node_id) in node_ids:
+        if str(registration.node_id) in controller_ids:
             raise OptionError(
                 f"--register {registration.node_id}={registration.release}: one of --nodes; it registers itself"
             )
@@ -57,7 +60,7 @@ def node_configs(
         oldest_release = min((entry.release for entry in entries), key=RELEASES.index)
         metadata_version = release_facts(oldest_release).latest_production_metadata_version.level
     if voters is None:
-        voters = ",".join(node_ids)
+        voters = ",".join(controller_ids)
     quorum_options = {
         "cluster_id": cluster_id or uuid_to_text(random_uuid(random.Random(seed))),
         "metadata_version": metadata_version,
@@ -66,6 +69,8 @@ def node_configs(
         "register": stale_registrations,
     }
     configs = [entry.build_config(quorum_options, behaviour, shared) for entry in entries]
+    for config, other in product(configs, repeat=2):
+        config.check_against_voters(other.static_voters)
 
     leader = next((config for config in configs if config.node_id in config.voters), None)
     if leader is None:
@@ -73,6 +78,11 @@ def node_configs(
         raise OptionError(f"--voters {voter_ids}: one of --nodes must lead, and none is a voter")
     followers = [config._replace(registrations=()) for config in configs if config is not leader]
     return (leader, *followers)
+
+
+def list_own_roles(nodes: str | Iterable[str]) -> list[Roles | None]:
+    """Return the roles that each entry of ``--nodes`` sets, or ``None`` if it sets none. Raises `OptionError`."""
+    return [entry.roles for entry in _parse_entries(nodes)]
 
 
 def _parse_entries(nodes: str | Iterable[str]) -> list[_NodeEntry]:
@@ -119,6 +129,13 @@ class _NodeEntry:
                 )
             settings[name] = value
         return cls(node_id.strip(), release, behaviour, settings)
+
+    @property
+    def roles(self) -> Roles | None:
+        """The roles that the entry sets, if any. Raises `OptionError` if they are invalid."""
+        if "roles" not in self.settings:
+            return None
+        return parse_roles(self.settings["roles"].split("+"), f"node {self.node_id} of --nodes: roles")
 
     def build_config(
         self, quorum_options: Mapping[str, Any], shared_behaviour: str, shared_options: Mapping[str, Any]

@@ -109,7 +109,7 @@ def check_replicas(topics: Iterable[InitialTopic], brokers: int) -> None:
             continue
         option = f"--topic {name}:{partitions}:{replicas}"
         if not brokers:
-            raise OptionError(f"{option}: replicas require --broker-listen or --real-brokers")
+            raise OptionError(f"{option}: replicas require --broker-listen or --real-brokers, or the broker role")
         raise OptionError(f"{option}: replicas must not exceed the number of brokers, which is {brokers}")
 
 

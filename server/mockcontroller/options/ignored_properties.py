@@ -17,7 +17,7 @@ _INTERNAL_PREFIXES = (
     "config.providers",
     "log.dir",
     "metadata.",
-    # How nodes find and reach one another. A mock's roles follow from its listeners.
+    # How nodes find and reach one another. A mock's roles follow from --roles or its listeners.
     "controller.quorum.bootstrap.servers",
     "early.start.listeners",
     "inter.broker.listener.name",

@@ -36,13 +36,7 @@ def listeners_of(options: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
 
     Raises ValueError with a one-line message.
     """
-    settings = None
-    if not options.keys().isdisjoint(OF_SECURITY):
-        # Imported lazily, since most mocks have no security.
-        from mockcontroller.options.node_settings import NodeSettings
-
-        settings = NodeSettings(options)
-
+    settings = _read_settings(options)
     listeners: list[ListenerConfig] = []
     for kind in LISTENER_KINDS:
         listeners += _build_plaintext_listeners(options, settings, kind)
@@ -52,6 +46,28 @@ def listeners_of(options: Mapping[str, Any]) -> tuple[ListenerConfig, ...]:
     for kind in LISTENER_KINDS:
         _check_security_prefix(options, listeners, kind)
     return tuple(listeners)
+
+
+def build_default_broker_listener(options: Mapping[str, Any], listeners: Sequence[ListenerConfig]) -> ListenerConfig:
+    """Build the listener of a node with the broker role, for options that give only these controller listeners.
+
+    It has any free port on the hosts of the first one, and the security that ``--broker-listen`` would get. Raises
+    ValueError with a one-line message.
+    """
+    settings = _read_settings(options)
+    controller = listeners[0].anywhere()
+    name = _choose_new_listener_name(settings, "broker")
+    listener = ListenerConfig(name, "broker", controller.listen, controller.advertise)
+    return listener if settings is None else settings.secure(listener, listeners)
+
+
+def _read_settings(options: Mapping[str, Any]) -> NodeSettings | None:
+    if options.keys().isdisjoint(OF_SECURITY):
+        return None
+    # Imported lazily, since most mocks have no security.
+    from mockcontroller.options.node_settings import NodeSettings
+
+    return NodeSettings(options)
 
 
 def _build_plaintext_listeners(

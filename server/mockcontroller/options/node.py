@@ -6,7 +6,7 @@ A ``NodeConfig`` is complete and consistent, with the documented defaults. It op
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
@@ -39,6 +39,10 @@ REGISTRATIONS_MAX = 10_000
 
 STRING_MAX_BYTES = 32_767
 """The longest string that the protocol can carry."""
+
+Roles = frozenset[ListenerKind]
+"""The values of ``process.roles``. A node has the listeners of these kinds."""
+CONTROLLER_ONLY: Roles = frozenset({"controller"})
 
 _PATCH_RELEASE = re.compile(r"^(\d+\.\d+)\.\d+$")
 """A release such as 3.9.1. The group is its minor release."""
@@ -100,6 +104,8 @@ class NodeConfig(NamedTuple):
     cluster_id: str | None
     """The cluster id, or ``None`` if the controller generates one."""
     release: str
+    roles: Roles
+    """The roles of ``--roles``. Without that option the node is a controller, until `with_default_roles` is called."""
     behaviour: Behaviour
     """How the node retires controllers: as stock Kafka does, or with the decommission patch."""
     metadata_version: int
@@ -126,6 +132,28 @@ class NodeConfig(NamedTuple):
     def facts(self) -> ReleaseFacts:
         """The APIs, features and error codes of this node's release."""
         return release_facts(self.release)
+
+    @property
+    def is_controller(self) -> bool:
+        """Whether the node has the controller role."""
+        return "controller" in self.roles
+
+    @property
+    def is_broker(self) -> bool:
+        """Whether the node has the broker role."""
+        return "broker" in self.roles
+
+    def with_default_roles(self, roles: Roles) -> NodeConfig:
+        """Return the config with these roles, unless it has its own."""
+        return self._replace(roles=roles) if self.values["roles"] is None else self
+
+    def check_against_voters(self, voter_ids: Collection[int]) -> None:
+        """Raise `OptionError` if the node is among these voters, although it is no controller."""
+        if not self.is_controller and self.node_id in voter_ids:
+            raise OptionError(
+                f"node {self.node_id} has only the broker role, so it cannot be one of the voters "
+                f"({_join_ids(voter_ids)})"
+            )
 
     @property
     def dynamic(self) -> bool:
@@ -201,6 +229,10 @@ class NodeConfig(NamedTuple):
         facts = release_facts(parse_known_release(values["release"], "--release"))
         level = _parse_metadata_version(facts, values["metadata_version"])
 
+        roles = parse_roles(values["roles"])
+        if "controller" not in roles and not observer:
+            raise OptionError("--roles broker: a broker needs a controller; start both with --nodes")
+
         voters = _choose_voters(values, node_id, static_voters, observer=observer)
         if values["quorum"] == "static":
             static_voters = voters
@@ -215,20 +247,33 @@ class NodeConfig(NamedTuple):
             node_id=node_id,
             cluster_id=cluster_id,
             release=facts.release,
+            roles=roles,
             behaviour=behaviour_of(facts, values),
             metadata_version=level,
             quorum=values["quorum"],
             voters=voters,
             absent_voters_up=values["absent_voters"] == "up",
             static_voters=static_voters or (),
-            registrations=_parse_registrations(values["register"] or (), node_id, level),
+            registrations=_parse_registrations(values["register"] or (), node_id, roles, level),
             listener_name=listener_name,
             authorizer=_parse_authorizer(values),
             configs=ConfigSettings.of(values),
             values=values,
         )
+        config.check_against_voters(config.voters)
         _check_unparsed_values(config)
         return config
+
+
+def parse_roles(value: str | Iterable[str] | None, option: str = "--roles") -> Roles:
+    """Parse a list of roles, or comma-separated text. ``None`` means a controller. Raises `OptionError`."""
+    if value is None:
+        return CONTROLLER_ONLY
+    names = [str(name).strip() for name in (value.split(",") if isinstance(value, str) else value)]
+    roles = frozenset(kind for kind in LISTENER_KINDS if kind in names)
+    if not roles or len(roles) != len(names):
+        raise OptionError(f"{option}: expected broker, controller or both, each once; got {','.join(names)!r}")
+    return roles
 
 
 def _choose_voters(
@@ -314,7 +359,7 @@ def _parse_metadata_version(facts: ReleaseFacts, requested: int | str | None) ->
 
 
 def _parse_registrations(
-    register: str | Iterable[str | StaleRegistration], node_id: int, metadata_version: int
+    register: str | Iterable[str | StaleRegistration], node_id: int, roles: Roles, metadata_version: int
 ) -> tuple[StaleRegistration, ...]:
     registrations: dict[int, StaleRegistration] = {}
     for stale in StaleRegistration.parse_all(register):
@@ -324,7 +369,7 @@ def _parse_registrations(
                 f"{option}: there are no registrations below metadata.version "
                 f"{CONTROLLER_REGISTRATION_LEVEL} (3.7-IV0), and this one is {metadata_version}"
             )
-        if stale.node_id == node_id:
+        if stale.node_id == node_id and "controller" in roles:
             raise OptionError(f"{option}: this is the node's own id; it registers itself")
         if stale.node_id in registrations:
             raise OptionError(f"{option}: {stale.node_id} is registered already")

@@ -151,7 +151,11 @@ class NodeSettings:
         self._warn_of_authorizer()
         self._warn_of_advertised_listeners()
         listeners = list(listeners)
-        return [self._add_security(listener, self._choose_template(listener, listeners)) for listener in listeners]
+        return [self.secure(listener, listeners) for listener in listeners]
+
+    def secure(self, listener: ListenerConfig, listeners: Iterable[ListenerConfig]) -> ListenerConfig:
+        """Return one listener with its protocol and security settings, which it may copy from one of ``listeners``."""
+        return self._add_security(listener, self._choose_template(listener, listeners))
 
     def warn_of_ignored_overrides(self, listeners: Sequence[ListenerConfig]) -> None:
         """Warn of each override without an effect."""

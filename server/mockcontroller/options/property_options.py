@@ -12,6 +12,7 @@ from typing import Any
 
 from kafkaproto.config.providers import ResolvedProperties
 from kafkaproto.config.values import ConfigError, ConfigType, parse_value
+from mockcontroller.options.cluster import list_own_roles
 from mockcontroller.options.node import STRING_MAX_BYTES
 from mockcontroller.options.node_settings import NodeSettings, read
 from mockcontroller.options.property_names import APPLIED_OPTIONS
@@ -66,9 +67,7 @@ def _check(name: str, value: Any, options: Mapping[str, Any]) -> None:
 def _count_brokers(options: Mapping[str, Any]) -> int:
     if options.get("real_brokers"):
         return int(options["real_brokers"])
-    if "broker_listen" not in options and not NodeSettings(options).list_addresses("broker"):
-        return 0
-    nodes = options.get("nodes")
-    if nodes is None:
-        return 1
-    return len(nodes.split(",") if isinstance(nodes, str) else nodes)
+    has_listener = "broker_listen" in options or bool(NodeSettings(options).list_addresses("broker"))
+    # A single node needs no count, since one replica is always accepted.
+    own_roles = list_own_roles(options["nodes"]) if "nodes" in options else []
+    return sum(has_listener if roles is None else "broker" in roles for roles in own_roles)

@@ -36,6 +36,8 @@ class BrokerState:
     def __init__(self) -> None:
         self.endpoints: dict[int, tuple[Endpoint, ...]] = {}
         """The advertised endpoints of each running node that has the broker role."""
+        self.broker_only_ids: set[int] = set()
+        """The nodes that last started without the controller role."""
         self.racks: dict[int, str | None] = {}
         """The ``broker.rack`` of each broker."""
         self.releases: dict[int, ReleaseFacts] = {}

@@ -86,6 +86,8 @@ class NodeState:
         self.data_plane_missed = False
         """Whether a client has sent a request that needs a real broker."""
         self.listeners: tuple[ListenerConfig, ...] = ()
+        self.controller_protocol = "PLAINTEXT"
+        """The security protocol of the quorum's controller listener, which a node without that listener reports too."""
         self.registered_by: dict[int, str] = {}
         """For each controller id, the client that last registered it at this node, as log messages name that client."""
         self.committed = Image()
@@ -223,7 +225,7 @@ class NodeState:
         """Return the address to advertise for a node that has this host and port in the log.
 
         An address that was copied from another cluster has the placeholder host `LEFT_OUT_HOST`. Until such a node
-        registers, its address in this quorum is used, or else the leader's address, or else this node's.
+        registers, its address in this quorum is used, or else that of the leader, this node or another controller.
         """
         if host != LEFT_OUT_HOST:
             return host, port
@@ -234,7 +236,7 @@ class NodeState:
             return endpoint.host, endpoint.port
 
         addresses = self.raft.addresses
-        candidate_ids = (node_id, self.leader_id, self.node_id)
+        candidate_ids = (node_id, self.leader_id, self.node_id, *addresses)
         return next(addresses[candidate_id] for candidate_id in candidate_ids if candidate_id in addresses)
 
     @property

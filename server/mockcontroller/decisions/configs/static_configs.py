@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
@@ -46,7 +46,7 @@ def _list_authorizer_configs(node: NodeState) -> dict[str, str]:
 
 
 def _list_role_configs(node: NodeState) -> dict[str, str]:
-    if node.node_id not in node.raft.broker_state.endpoints:
+    if not _list_broker_endpoints(node):
         return {"process.roles": "controller"}
     configs = {"process.roles": "broker,controller"}
     if {listener.kind for listener in node.listeners} == {"broker"}:
@@ -58,9 +58,10 @@ def _list_role_configs(node: NodeState) -> dict[str, str]:
 
 def _list_listener_configs(node: NodeState) -> dict[str, str]:
     controller_endpoints = _list_controller_endpoints(node)
-    names = [endpoint.name for endpoint in controller_endpoints] or [node.config.listener_name]
-    configs = {"controller.listener.names": ",".join(names)}
-    endpoints = [*controller_endpoints, *node.raft.broker_state.endpoints.get(node.node_id, ())]
+    # A node without the controller role names the listener that it connects to.
+    protocols = _map_protocols(controller_endpoints) or {node.config.listener_name: node.controller_protocol}
+    configs = {"controller.listener.names": ",".join(protocols)}
+    endpoints = [*controller_endpoints, *_list_broker_endpoints(node)]
     if not endpoints:
         return configs
 
@@ -78,9 +79,20 @@ def _list_listener_configs(node: NodeState) -> dict[str, str]:
         ]
         configs["advertised.listeners"] = ",".join(advertised)
 
-    protocols = [f"{endpoint.name}:{SecurityProtocol(endpoint.security_protocol).name}" for endpoint in endpoints]
-    configs["listener.security.protocol.map"] = ",".join(protocols)
+    protocols |= _map_protocols(endpoints)
+    configs["listener.security.protocol.map"] = ",".join(f"{name}:{protocol}" for name, protocol in protocols.items())
     return configs
+
+
+def _map_protocols(endpoints: Iterable[Endpoint]) -> dict[str, str]:
+    return {endpoint.name: SecurityProtocol(endpoint.security_protocol).name for endpoint in endpoints}
+
+
+def _list_broker_endpoints(node: NodeState) -> tuple[Endpoint, ...]:
+    """Return the advertised endpoints of the node's broker listeners, even while it is paused."""
+    pause = node.raft.pauses.get(node.node_id)
+    endpoints = node.raft.broker_state.endpoints.get(node.node_id) if pause is None else pause.broker_endpoints
+    return endpoints or ()
 
 
 def _list_controller_endpoints(node: NodeState) -> list[Endpoint]:
