@@ -67,7 +67,7 @@ class Nodes(_Handle, Generic[N]):
 
     @property
     def bootstrap(self) -> str:
-        """The addresses of all nodes, including killed ones, for ``--bootstrap-controller``."""
+        """The addresses of all controllers, including killed ones, for ``--bootstrap-controller``."""
         return ",".join(str(address) for address in self._cluster.addresses().values())
 
     @property

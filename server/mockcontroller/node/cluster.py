@@ -18,7 +18,7 @@ from mockcontroller.listener.server import OpenListener
 from mockcontroller.node.cluster_nodes import ClusterNodes
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - the API reference has both here
 from mockcontroller.node.node_life import Action
-from mockcontroller.node.ports import close_listeners, listen_for
+from mockcontroller.node.ports import close_listeners, listen_for_each
 from mockcontroller.options.listener_config import ListenerConfig
 
 if TYPE_CHECKING:
@@ -53,9 +53,8 @@ class Cluster(ClusterNodes):
     @property
     def ready_facts(self) -> dict[str, object]:
         """The fields of the ready line."""
-        addresses = {str(node_id): str(address) for node_id, address in self.addresses().items()}
         fields: dict[str, object] = {
-            "bootstrap_controller": ",".join(addresses.values()),
+            "bootstrap_controller": ",".join(map(str, self.addresses().values())),
             "cluster_id": self.cluster_id,
             "node_id": self.active_id,
             **self.client_files,
@@ -66,7 +65,7 @@ class Cluster(ClusterNodes):
         if self._real_brokers is not None:
             fields["broker_logs"] = {str(broker.node_id): str(broker.log_file) for broker in self._real_brokers.brokers}
         if self.plan.several:
-            fields["nodes"] = addresses
+            fields["nodes"] = {str(node_id): str(address) for node_id, address in self.addresses(kind=None).items()}
         return fields
 
     @property
@@ -122,10 +121,10 @@ class Cluster(ClusterNodes):
         `RealBrokerError`. Nothing is left open then.
         """
         self._nursery = nursery
-        node_ids = [node.node_id for node in self.plan.nodes]
+        configs_by_node = {node.node_id: self.plan.listeners_of(node) for node in self.plan.nodes}
         proxies = () if self.plan.real_brokers is None else self.plan.real_brokers.proxies
         try:
-            open_listeners = await listen_for(node_ids, self.plan.listeners, reserved=proxies)
+            open_listeners = await listen_for_each(configs_by_node, reserved=proxies)
         except BaseException:
             self._close_files()
             raise
@@ -259,8 +258,9 @@ class Cluster(ClusterNodes):
         Each node takes its listeners out of ``open_listeners``, so the caller must close only those that remain.
         """
         killed_ids = frozenset(self.raft.dead)
-        for node_id, configs in self.listeners.items():
-            self.raft.addresses[node_id] = next(config.advertised for config in configs if config.kind == "controller")
+        for node_id, (first_listener, *_) in self.listeners.items():
+            if first_listener.kind == "controller":
+                self.raft.addresses[node_id] = first_listener.advertised
         for node_config in self.plan.nodes:
             listeners = open_listeners.pop(node_config.node_id)
             if node_config.node_id in killed_ids:

@@ -91,11 +91,11 @@ class ClusterNodes:
         """The leader's id, or -1 if there is no leader. It may be a voter that was never started."""
         return self.raft.leader_id
 
-    def addresses(self, kind: ListenerKind = "controller") -> dict[int, Address]:
-        """Return the local address of each node's first listener of a kind, killed nodes included."""
+    def addresses(self, kind: ListenerKind | None = "controller") -> dict[int, Address]:
+        """Return the local address of each node's first listener of a kind or of any, killed nodes included."""
         addresses = {}
         for node_id, listeners in self.listeners.items():
-            matching = [listener for listener in listeners if listener.kind == kind]
+            matching = [listener for listener in listeners if kind in (None, listener.kind)]
             if matching:
                 addresses[node_id] = loopback_of(matching[0].listen)
         return addresses
@@ -319,6 +319,8 @@ class ClusterNodes:
 
 def _explain_ineligibility(node: NodeState) -> str:
     """Return why a running node cannot be elected."""
+    if not node.config.is_controller:
+        return "has only the broker role"
     if node.node_id not in node.voter_ids:
         return "is not a voter"
     if node.raft.has_majority(node.voter_ids) and node.raft.acknowledges(node.node_id):

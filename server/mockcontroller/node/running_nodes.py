@@ -111,7 +111,7 @@ class RunningNodes:
             committer=self._add_disk_flush(self._committers.get(config.node_id)),
             on_request=on_request,
             raft=raft,
-            security=self._plan.security,
+            security=self._plan.security_of(config),
         )
 
     def _add_disk_flush(self, committer: Committer | None) -> Committer | None:
