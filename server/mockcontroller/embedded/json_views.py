@@ -118,9 +118,14 @@ class RecordShape(TypedDict):
 
 
 class NodeShape(TypedDict):
-    """A node. ``runs`` is false after it was killed or stopped, and true while it is paused."""
+    """A node. ``runs`` is false after it was killed or stopped, and true while it is paused.
+
+    ``roles`` has broker, controller or both. ``address`` is that of its controller listener, if it has one, and else
+    that of its broker listener.
+    """
 
     id: int
+    roles: list[str]
     address: str
     runs: bool
     paused: bool
@@ -293,17 +298,19 @@ def _convert_by_type(image: Image, messages: Iterable[Message]) -> dict[str, Any
 
 def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
     running = cluster.nodes
+    roles_by_id = {node.node_id: sorted(node.roles) for node in cluster.plan.nodes}
     return {
         "active_id": cluster.active_id,
         "epoch": cluster.raft.epoch,
         "nodes": [
             {
                 "id": node_id,
+                "roles": list(roles_by_id[node_id]),
                 "address": str(address),
                 "runs": node_id in running,
                 "paused": node_id in cluster.raft.pauses,
             }
-            for node_id, address in cluster.addresses().items()
+            for node_id, address in cluster.addresses(kind=None).items()
         ],
         "real_brokers": [
             {

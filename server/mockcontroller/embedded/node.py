@@ -26,7 +26,7 @@ def bootstrap_server_of(addresses: Iterable[Address]) -> str:
     """Format addresses as ``bootstrap.servers``. Raises LookupError if there are none."""
     bootstrap_servers = ",".join(map(str, addresses))
     if not bootstrap_servers:
-        raise LookupError('the mock has no broker listener; start it with broker_listen="127.0.0.1:0"')
+        raise LookupError('the mock has no broker listener; start it with broker_listen="127.0.0.1:0" or a broker role')
     return bootstrap_servers
 
 
@@ -49,24 +49,43 @@ class MockNode(_Handle):
         super().__init__(cluster, in_its_run, node_id if cluster.plan.several else None)
         self._store = cluster.plan.store
         self._node = cluster.nodes[node_id]
-        self._address = cluster.addresses()[node_id]
+        self._first_address = cluster.addresses(kind=None)[node_id]
         self._received = received
 
     def __repr__(self) -> str:
-        return f"<{type(self).__name__} {self.node_id} of cluster {self.cluster_id} at {self.bootstrap}>"
+        return f"<{type(self).__name__} {self.node_id} of cluster {self.cluster_id} at {self._first_address}>"
+
+    @property
+    def _address(self) -> Address:
+        if "controller" not in self.roles:
+            raise LookupError(
+                f"node {self.node_id} has only the broker role, so it has no controller listener; use bootstrap_server"
+            )
+        return self._first_address
+
+    @property
+    def roles(self) -> frozenset[str]:
+        """The node's ``process.roles``: ``controller``, ``broker`` or both."""
+        return self._node.config.roles
 
     @property
     def bootstrap(self) -> str:
-        """The controller listener's address, such as ``127.0.0.1:40123``, for ``--bootstrap-controller``."""
+        """The controller listener's address, such as ``127.0.0.1:40123``, for ``--bootstrap-controller``.
+
+        Raises LookupError for a node without the controller role, as `host` and `port` do.
+        """
         return str(self._address)
 
     @property
     def bootstrap_server(self) -> str:
         """The brokers' addresses, for ``--bootstrap-server`` and ``bootstrap.servers``.
 
-        These are the ``real_brokers``, or else the listener of ``broker_listen``. Raises LookupError without either.
+        These are the ``real_brokers``, or else the node's own broker listener. Raises LookupError without either.
         """
-        return bootstrap_server_of(self._cluster.list_bootstrap_servers(self.node_id))
+        addresses = self._cluster.list_bootstrap_servers(self.node_id)
+        if not addresses and self._node.config.values["roles"] is not None:
+            raise LookupError(f"node {self.node_id} has only the controller role, so it has no broker listener")
+        return bootstrap_server_of(addresses)
 
     @property
     def host(self) -> str:
@@ -85,7 +104,7 @@ class MockNode(_Handle):
 
     @property
     def node_id(self) -> int:
-        """The id of the simulated controller."""
+        """The id of the simulated node."""
         return self._node.config.node_id
 
     @property

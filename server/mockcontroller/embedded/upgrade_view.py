@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class UpgradeView:
-    """Plans an upgrade on a copy of the leader's state, or of any node's if there is no leader.
+    """Plans an upgrade on a copy of the leader's state, or of another controller's if there is no leader.
 
     Creating a view is cheap, and raises ``OptionError`` for an invalid ``release_version``. `render` visits every
     partition, and may run in another thread.
@@ -35,7 +35,8 @@ class UpgradeView:
 
     def __init__(self, cluster: Cluster, release_version: str | None) -> None:
         states = {node_id: node.controller.state for node_id, node in cluster.nodes.items()}
-        node = states.get(cluster.active_id, cluster.state)
+        controllers = {node_id: state for node_id, state in states.items() if state.config.is_controller}
+        node = controllers.get(cluster.active_id) or next(reversed(controllers.values()), cluster.state)
         self._goal = _build_goal(node, release_version)
         self._image = node.pending.clone()
         self._image.abort_transaction()
@@ -46,12 +47,12 @@ class UpgradeView:
 
         self._patched = node.config.behaviour.patched
         self._release_and_behaviour_by_node = {
-            node_id: (state.facts, state.config.behaviour) for node_id, state in states.items()
+            node_id: (state.facts, state.config.behaviour) for node_id, state in controllers.items()
         }
         self._static_configs_by_node = {node_id: list_static_configs(state) for node_id, state in states.items()}
 
         controller_ids = {*self._image.registrations, *self._voter_ids}
-        self._running_ids = set(states)
+        self._running_ids = set(controllers)
         if node.is_connected is not None:
             # Controllers outside this mock may be running too.
             self._running_ids.update(filter(node.is_connected, controller_ids))

@@ -40,11 +40,9 @@ class _Row:
         return self.listeners[self.node_ids.index(node_id)]
 
 
-async def listen_for(
-    node_ids: Sequence[int], configs: Iterable[ListenerConfig], *, reserved: Iterable[ListenerConfig] = ()
-) -> dict[int, tuple[OpenListener, ...]]:
+async def listen_for(node_ids: Sequence[int], configs: Iterable[ListenerConfig]) -> dict[int, tuple[OpenListener, ...]]:
     """Open the same listeners for each node, as `listen_for_each` does."""
-    return await listen_for_each(dict.fromkeys(node_ids, tuple(configs)), reserved=reserved)
+    return await listen_for_each(dict.fromkeys(node_ids, tuple(configs)))
 
 
 async def listen_for_each(

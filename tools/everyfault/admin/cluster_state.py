@@ -136,10 +136,12 @@ def _is_settled(cluster: Cluster) -> bool:
 
 
 def _are_controllers_registered(cluster: Cluster, image: Image) -> bool:
-    """Return whether each running node has registered its incarnation, if the metadata.version supports that."""
+    """Return whether each running controller has registered its incarnation, if the metadata.version supports that."""
     if not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
         return True
     for node_id, node in cluster.nodes.items():
+        if not node.config.is_controller:
+            continue
         registration = image.registrations.get(node_id)
         if registration is None or registration.incarnation_id != node.controller.state.incarnation_id:
             return False

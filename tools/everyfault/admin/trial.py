@@ -250,7 +250,7 @@ class _Trial:
             run, faults = await self._run_with_faults(cluster, case, judge)
             result = await judge.judge(case, cluster, run, all_triggered=all(fault.hits for fault in faults))
             result = result._replace(stale_count=sum(fault.stale_count for fault in faults))
-            survivor_id = min(cluster.cluster.nodes, default=None)
+            survivor_id = min(cluster.cluster.raft.broker_state.endpoints, default=None)
         if result.outcome is Outcome.NOT_MET:
             self._misses[format_case(case)] += 1
         if case in self._envelope_cases and is_false_failure(result):
@@ -343,7 +343,8 @@ async def _find_follower_error(cluster: Cluster, received: ReceivedRequest) -> s
 
     A request to a broker has no such error, because a broker forwards the request instead of rejecting it.
     """
-    follower = next((node for node_id, node in cluster.nodes.items() if node_id != cluster.active_id), None)
+    controllers = (node for node in cluster.nodes.values() if node.config.is_controller)
+    follower = next((node for node in controllers if node.config.node_id != cluster.active_id), None)
     if follower is None or received.listener == "broker":
         return None
     header = RequestHeader(

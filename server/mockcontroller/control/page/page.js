@@ -61,18 +61,19 @@ function renderRealBroker({ id, address, status }) {
   return row(id, address, span("warning", `broker, ${status}`), nodeButton(id, "Kill"));
 }
 
-function renderNode({ id, address, runs, paused }, state) {
+function renderNode({ id, roles, address, runs, paused }, state) {
   const action = (text) => nodeButton(id, text);
   if (!runs) return row(id, address, span("bad", "down"), action("Start"));
   if (paused) return row(id, address, span("warning", "paused"), action("Resume"));
   const kill = state.nodes.length > 1 ? action("Kill") : "";
+  if (!roles.includes("controller")) return row(id, address, "broker", kill);
   if (id === state.active_id) return row(id, address, element("span", "leader", { title: `epoch ${state.epoch}` }), kill);
   return state.voters.includes(id) ? row(id, address, "follower", [kill, " ", action("Elect")]) : row(id, address, "observer", kill);
 }
 
 function renderController({ controllerId, features }, state) {
   const range = features.find(({ name }) => name === "metadata.version");
-  const node = state.nodes.find(({ id }) => id === controllerId);
+  const node = state.nodes.find(({ id, roles }) => id === controllerId && roles.includes("controller"));
   const status = features.some(({ name }) => name === DECOMMISSION_MARKER) ? "decommissioned"
     : node ? (node.runs ? "running" : "down")
       : state.voters.includes(controllerId) ? "external voter" : "not a voter";
