@@ -23,6 +23,7 @@ from mockcontroller.state.raft import NO_LEADER, UNKNOWN_ADDRESS
 from tests.mock.command.socket_client import describe_cluster, send_request
 from tests.support.adjacent_ports import reserve_adjacent_addresses
 from tests.support.mocks.controller_process import MockProcess, run_mock_controller
+from tests.support.mocks.layouts import BROKER_IDS, CONTROLLER_IDS, separate_roles
 
 NODES = "3000=4.2/patched,3001=4.2/vanilla,3002=4.4"
 
@@ -175,3 +176,12 @@ def test_invalid_options_are_reported_in_one_line(options: list[str], message: s
     assert result.stdout == ""
     assert message in result.stderr
     assert result.stderr.count("\n") == 1
+
+
+def test_first_node_of_each_role_takes_the_given_port() -> None:
+    first, second = reserve_adjacent_addresses()
+    with MockProcess("--nodes", separate_roles(), "--listen", first, "--broker-listen", second) as mock:
+        addresses = mock.ready["nodes"]
+        assert mock.ready["bootstrap_controller"].split(",") == [addresses[str(node_id)] for node_id in CONTROLLER_IDS]
+        assert mock.ready["bootstrap_server"].split(",") == [addresses[str(node_id)] for node_id in BROKER_IDS]
+    assert (addresses["1"], addresses["11"]) == (first, second)

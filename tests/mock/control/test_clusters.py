@@ -265,3 +265,17 @@ def test_headline_names_an_upgrade_only_to_another_level(port, version, subject)
 
     assert report["headline"].startswith(f"{subject}: blocked by ")
     assert report["lines"][0].startswith("Upgrade from "), "scripts read this line"
+
+
+def test_state_shows_the_roles_and_the_first_address_of_each_node(port):
+    cluster = port.start_cluster(nodes="1=4.4,2=4.4/roles=broker+controller,11=4.4/roles=broker")
+    assert port.request("POST", f"/clusters/{cluster['id']}/nodes/11/elect").status == 409
+    assert port.request("POST", f"/clusters/{cluster['id']}/nodes/11/kill").status == 200
+    nodes = port.request("GET", f"/clusters/{cluster['id']}/state").body["nodes"]
+    assert [(node["id"], node["roles"], node["runs"]) for node in nodes] == [
+        (1, ["controller"], True),
+        (2, ["broker", "controller"], True),
+        (11, ["broker"], False),
+    ]
+    addresses = [*cluster["bootstrap_controller"].split(","), cluster["bootstrap_server"].split(",")[-1]]
+    assert [node["address"] for node in nodes] == addresses

@@ -163,3 +163,10 @@ def test_page_fits_a_narrow_window(port: ControlPortClient, browser: webdriver.C
     wait_for_text(browser, "#nodes tr", "leader")
     assert fits_its_window(browser)
     assert browser.get_log("browser") == []  # type: ignore[no-untyped-call]
+
+
+def test_page_shows_a_broker_only_node_beside_its_stale_controller_registration(browser, port):
+    port.start_cluster(nodes="1=4.4,11=4.4/roles=broker", register="11=4.4")
+    browser.get(port.url)
+    wait_for_text(browser, "#nodes tr", "broker")
+    wait_for_text(browser, "#registrations tr", "11 not a voter")
