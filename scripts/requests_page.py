@@ -34,7 +34,7 @@ The last column lists what a real node does and the mock does not.
 _BROKER_HEADER = """
 ## As a broker
 
-These APIs are served at `--broker-listen`, and by any node with the broker role ([setups](../guides/testing/setups.md)).
+These APIs are served by nodes with the broker role, as at `--broker-listen` ([setups](../guides/testing/setups.md)).
 
 | request | API key | versions | handled by | not simulated |
 | --- | --- | --- | --- | --- |

@@ -5,7 +5,7 @@ import pytest
 from kafkaupgrade import Goal, RunOptions, apply_plan
 from mockcontroller import running_cluster
 from tests.support.mocks.layouts import BROKER_IDS, separate_roles
-from tests.support.upgrade.kafka_upgrade_runs import PASSED, check, plan_as_json, shorten_waits
+from tests.support.upgrade.kafka_upgrade_runs import PASSED, check, plan_as_json
 
 
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
@@ -18,8 +18,9 @@ def test_a_healthy_cluster_is_not_blocked(quorum):
     assert (report["outcome"], report["obstacles"]) == ("passed", [])
 
 
-def test_apply_restarts_the_controllers_and_then_the_brokers(monkeypatch):
-    shorten_waits(monkeypatch)
+@pytest.mark.extended
+@pytest.mark.apply
+def test_apply_restarts_the_controllers_and_then_the_brokers():
     with running_cluster(nodes=separate_roles(), topic="orders:3:3") as cluster:
 
         def restart(node):
