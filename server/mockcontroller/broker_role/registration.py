@@ -62,7 +62,7 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     if not real_ids and not broker_state.is_replaced:
         for broker_id, endpoints in broker_state.endpoints.items():
             records = list(_register_or_unfence(node, broker_id, endpoints))
-            if records:
+            if records and node.can_reach_leader(broker_id):
                 return [data_batch(node, *records)]
 
     # A killed node is not unregistered: it is fenced when its session expires, like any broker.

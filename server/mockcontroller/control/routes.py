@@ -164,6 +164,27 @@ async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
     return cluster_shape(number, mock.cluster)
 
 
+class AddNodeBody(TypedDict):
+    """The node, in the form of one entry of nodes, such as 4=4.4/roles=controller."""
+
+    node: str
+
+
+@_route("POST", "/clusters/{number}/nodes", status=201)
+async def add_node(clusters: Clusters, number: int, body: AddNodeBody) -> ClusterShape:
+    """Start a further node with an empty disk. A controller starts as an observer."""
+    mock = _require_mock(clusters, number)
+    _validate_names(body, AddNodeBody)
+    await mock.add(body.get("node", ""))
+    return cluster_shape(number, mock.cluster)
+
+
+@_route("DELETE", "/clusters/{number}/nodes/{node_id}", status=204)
+async def delete_node(clusters: Clusters, number: int, node_id: int) -> None:
+    """Delete a node that is down, together with its disk. Its registration and its voter stay."""
+    await _require_mock(clusters, number).delete(node_id)
+
+
 @_route("POST", "/clusters/{number}/nodes/{node_id}/elect")
 async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterShape:
     """Make the node the leader."""
@@ -191,10 +212,10 @@ async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
 class StartBody(TypedDict, total=False):
     """What has changed while the node was down. The changes last, unless a real broker fails to start with them.
 
-    Any node can get another release. new_log_directory is an empty disk for a real broker, and a new directory id for a
-    mock broker, which also takes original_log_directory and free_bytes. Only a real broker can get a new_port, or other
-    server properties, where null removes its own value. Without --control-token, a property that names a file, a class
-    or a JAAS config gets 403.
+    Any node can get another release, and other server properties, where null removes its own value. Without
+    --control-token, a property that names a file, a class or a JAAS config gets 403. new_log_directory is an empty disk
+    for a real broker, and a new directory id for a mock broker, which also takes original_log_directory and free_bytes.
+    Only a real broker can get a new_port.
     """
 
     release: str

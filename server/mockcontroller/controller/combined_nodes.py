@@ -46,7 +46,8 @@ class CombinedNodes:
         await self._watcher.run_now(self._reconcile)
 
     def _has_records_to_write(self) -> bool:
-        return self._state.is_active and bool(build_next_batch(self._state))
+        # A new leader becomes active only after this check of its first commit, and there may be no other commit.
+        return self._state.leads and bool(build_next_batch(self._state))
 
     async def _reconcile(self) -> None:
         await reconcile(self._state.raft)

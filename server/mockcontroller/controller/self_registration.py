@@ -78,7 +78,7 @@ class SelfRegistration:
             if is_bootstrapped and not self._is_registration_supported:
                 return
             leader = node.raft.committing_leader
-            if leader is None:
+            if leader is None or not node.can_reach_leader(node.node_id):
                 # A new leader or the return of a node triggers another check.
                 return
 

@@ -6,7 +6,7 @@ nodes.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Generic, TypeVar
 
 import trio
@@ -24,7 +24,7 @@ from mockcontroller.embedded.node import (
 from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import Cluster
-from mockcontroller.state.committer import HeldCommitter
+from mockcontroller.options.table import name_keywords
 
 if TYPE_CHECKING:
     from kafkaproto.messages import RegisterControllerRecord
@@ -63,7 +63,7 @@ class Nodes(_Handle, Generic[N]):
 
     def node(self, node_id: int) -> N:
         """Return the handle of a running node. Call it only in the trio run that the mock belongs to."""
-        return self._node_type(self._cluster, node_id, self._received[node_id], self._portal)
+        return self._node_type(self._cluster, node_id, self._get_history(node_id), self._portal)
 
     @property
     def bootstrap(self) -> str:
@@ -120,22 +120,22 @@ class Nodes(_Handle, Generic[N]):
 
     def hold_commits(self) -> None:
         """Stop committing, whichever node leads. Writes then wait, and so do their responses."""
-        self._apply_to_committers(HeldCommitter.hold)
+        self._portal(self._cluster.hold_commits)
 
     def release_commits(self) -> None:
         """Commit the waiting writes, and stop holding later ones."""
-        self._apply_to_committers(HeldCommitter.release)
+        self._portal(self._cluster.release_commits)
 
     def fail_commits(self) -> None:
         """Fail the leader's next commit, like `MockController.fail_commits`. Raises LookupError without a leader."""
         self.active.fail_commits()
 
-    def _apply_to_committers(self, function: Callable[[HeldCommitter], None]) -> None:
-        def for_each() -> None:
-            for node in self._cluster.plan.nodes:
-                function(self._cluster.committer_of(node.node_id))
-
-        self._portal(for_each)
+    def _get_history(self, node_id: int) -> ReceivedRequests:
+        """Return the requests of a node, which may have been added just now."""
+        if node_id not in self._received:
+            self._received[node_id] = ReceivedRequests()
+            self._received[node_id].limit = self._all_received.limit
+        return self._received[node_id]
 
     def _prepare_reset(self) -> None:
         self._cluster.check_resettable()
@@ -147,7 +147,7 @@ class Nodes(_Handle, Generic[N]):
             for received in self._proxy_histories:
                 received.record_proxied(context, node_id)
         else:
-            for received in (self._received[node_id], self._all_received):
+            for received in (self._get_history(node_id), self._all_received):
                 received.record(context, self._cluster.nodes[node_id].controller.state)
         self._cluster.changes.notify()
 
@@ -163,6 +163,7 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncBrokerControl):
     async def elect(self, node_id: int) -> None:
         """Make that node the leader of a new epoch. Uncommitted writes get NOT_CONTROLLER.
 
+        While commits are held, this returns with a leader that becomes active only at their release.
         Raises ValueError if the node cannot lead, for example without a majority.
         """
         await self._cluster.elect(node_id)
@@ -174,12 +175,29 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncBrokerControl):
         """
         return await self._cluster.resign()
 
+    async def add(self, node: str) -> AsyncMockController:
+        """Start a further node with an empty disk, given as in ``nodes``: ``add("4=4.4/roles=controller")``.
+
+        It has the cluster's other options, and the address that its id has had before, if any. A controller starts as
+        an observer. Returns its handle once it has registered, or at once if the quorum cannot commit. Raises
+        ValueError if the id is taken, or if the node could not start on Kafka.
+        """
+        with name_keywords():
+            return self.node(await self._cluster.add(node))
+
+    async def delete(self, node_id: int) -> None:
+        """Delete a node that is down, together with its disk. Its registration and its voter stay, as in Kafka.
+
+        Raises ValueError if the node is not down, or is the last controller.
+        """
+        await self._cluster.delete(node_id)
+
     async def reset(self) -> None:
         """Restore the cluster's initial state, with the same addresses and cluster id.
 
-        This closes connections, restarts killed nodes and clears `received`. Raises ValueError with a ``data_dir``
-        or ``real_brokers``. Raises OSError if a killed node's port is taken: the other nodes keep running then, but
-        `received` is cleared and held commits are released.
+        This closes connections, runs exactly the first nodes again, and clears `received`. Raises ValueError with a
+        ``data_dir`` or ``real_brokers``. Raises OSError if a killed node's port is taken: the other nodes keep running
+        then, but `received` is cleared and held commits are released.
         """
         self._prepare_reset()
         await self._cluster.reset()
@@ -211,6 +229,19 @@ class MockCluster(Nodes[MockController], _SyncBrokerControl):
     def resign(self) -> int:
         """Let the leader resign, and return its successor's id. See `AsyncMockCluster.resign`."""
         return self._run_task(self._cluster.resign)
+
+    def add(self, node: str) -> MockController:
+        """Start a further node, and return its handle. See `AsyncMockCluster.add`."""
+
+        async def add() -> MockController:
+            with name_keywords():
+                return self.node(await self._cluster.add(node))
+
+        return self._run_task(add)
+
+    def delete(self, node_id: int) -> None:
+        """Delete a node that is down. See `AsyncMockCluster.delete`."""
+        self._run_task(lambda: self._cluster.delete(node_id))
 
     def reset(self) -> None:
         """Restore the initial state. See `AsyncMockCluster.reset`."""

@@ -14,7 +14,10 @@ T = TypeVar("T")
 
 
 class _AsyncNodeControl(_AsyncHandle):
-    """Each method raises ValueError for an unknown node, or one in the wrong state."""
+    """Each method raises ValueError for an unknown node, or one in the wrong state.
+
+    The actions on one node take turns. None waits for a leader that is paused, has no majority, or is held.
+    """
 
     async def kill(self, node_id: int) -> int:
         """Crash a node or a real broker, which stays registered.
@@ -83,11 +86,13 @@ class _AsyncNodeControl(_AsyncHandle):
         nothing, so the ``{release}`` of ``kafka-upgrade apply`` can be passed as it is. As in Kafka, a node cannot
         start on a release that lacks a finalized feature level. That raises ValueError, and the node stays down.
 
+        ``properties``, such as ``{"broker.rack": "b"}``, change the node's own server properties; ``None`` removes its
+        own value. A mock node takes ``controller.quorum.voters`` and those of ``override``, and warns of any other.
+
         A real broker can also come back as another machine. With ``new_port`` it has another address, which
-        ``bootstrap_server`` then lists, and with ``new_log_directory`` an empty disk. ``properties``, such as
-        ``{"broker.rack": "b"}``, change its own server properties; ``None`` removes its own value. These changes last
-        through later starts. If the start fails, they are undone, and the broker has its old data. As in Kafka, a
-        partition whose only replica was on the lost disk may need an election, which `move_leader` holds.
+        ``bootstrap_server`` then lists, and with ``new_log_directory`` an empty disk. All these changes last through
+        later starts. If the start fails, they are undone, and the broker has its old data. As in Kafka, a partition
+        whose only replica was on the lost disk may need an election, which `move_leader` holds.
         """
         await self._cluster.start(
             node_id,

@@ -6,7 +6,7 @@ Once started, every node accepts clients, and if there is a leader, all are regi
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -121,15 +121,15 @@ class Cluster(ClusterNodes):
         `RealBrokerError`. Nothing is left open then.
         """
         self._nursery = nursery
-        configs_by_node = {node.node_id: self.plan.listeners_of(node) for node in self.plan.nodes}
         proxies = () if self.plan.real_brokers is None else self.plan.real_brokers.proxies
         try:
-            open_listeners = await listen_for_each(configs_by_node, reserved=proxies)
+            open_listeners = await listen_for_each(self.listeners, reserved=proxies)
         except BaseException:
             self._close_files()
             raise
         for node_id, listeners in open_listeners.items():
-            self.listeners[node_id] = tuple(listener.config for listener in listeners)
+            self._ports.record(node_id, self.listeners[node_id], listeners)
+        self._adopt_listeners(open_listeners)
         with contextlib.nullcontext() if self.plan.store is None else self.plan.store.guard_start():
             await nursery.start(self._run, open_listeners)
         await self._start_real_brokers(nursery)
@@ -153,8 +153,8 @@ class Cluster(ClusterNodes):
     async def reset(self) -> None:
         """Restore the initial state, with the same addresses and cluster id.
 
-        Killed nodes run again, each node has its first release, and connections are closed. Raises as
-        `check_resettable` does, or `ListenError` if a killed node's port is taken. The other nodes keep running then.
+        Exactly the first nodes run again, each with its first release and properties, and connections are closed.
+        Raises as `check_resettable` does, or `ListenError` if a port is taken. The nodes keep running then.
         """
         self.check_resettable()
         async with self._turns_of_all():
@@ -162,15 +162,12 @@ class Cluster(ClusterNodes):
             open_listeners: dict[int, tuple[OpenListener, ...]] = {}
             try:
                 # Binding may fail, so it comes first.
-                for node_id, life in self._lives.items():
-                    if life.is_up:
-                        # The sockets stay open so that no other program takes a port, and no connection is rejected.
-                        open_listeners[node_id] = tuple(map(OpenListener.duplicate, life.listeners))
-                    else:
-                        open_listeners[node_id] = await self._reopen_listeners(node_id)
+                for node in self._initial_plan.nodes:
+                    open_listeners[node.node_id] = await self._listen(self._initial_plan, node.node_id)
                 await self._end_all_nodes()
                 self.raft.close()
                 self._begin(self._initial_plan)
+                self._adopt_listeners(open_listeners)
                 self._restore_initial_faults()
                 self._running.rewind_seed()
                 await self._start_nodes(open_listeners)
@@ -252,6 +249,14 @@ class Cluster(ClusterNodes):
             await close_listeners(listeners.values())
             self._ended.set()
 
+    def _adopt_listeners(self, open_listeners: Mapping[int, Sequence[OpenListener]]) -> None:
+        """Make the nodes of these listeners the only ones of the cluster. None of them may have a task."""
+        self.listeners.clear()
+        for node_id, listeners in open_listeners.items():
+            self.listeners[node_id] = tuple(listener.config for listener in listeners)
+        for node_id, life in self._lives.items():
+            life.set_membership(is_member=node_id in self.listeners)
+
     async def _start_nodes(self, open_listeners: dict[int, tuple[OpenListener, ...]]) -> None:
         """Start the nodes of the plan, except those that were already killed when the quorum was forked.
 
@@ -267,7 +272,7 @@ class Cluster(ClusterNodes):
                 await close_listeners([listeners])
                 self._hold_ports(node_config.node_id)
             else:
-                await self._launch(node_config, listeners)
+                await self._launch(node_config.node_id, listeners)
 
         if self.plan.real_brokers is None:
             await self._create_replicated_topics()

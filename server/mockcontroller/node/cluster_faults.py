@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import logging
+from collections import ChainMap
 from collections.abc import Callable
 from functools import cached_property
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from kafkaproto.common.uuids import uuid_from_text
 from mockcontroller.faults.fault import Fault
@@ -27,10 +28,10 @@ class ClusterFaults:
 
     def __init__(self, cluster: Cluster, *, on_trigger: Callable[[], None]) -> None:
         self._cluster = cluster
-        plan = cluster.plan
-        node_ids = [node.node_id for node in plan.nodes]
-        if plan.real_brokers is not None:
-            node_ids += plan.real_brokers.node_ids
+        real_brokers = cluster.plan.real_brokers
+        real_broker_ids = () if real_brokers is None else real_brokers.node_ids
+        # This view follows the nodes that are added and deleted.
+        node_ids = ChainMap[int, Any](dict.fromkeys(real_broker_ids), cluster.listeners)
         self.registry = FaultRegistry(node_ids, changed=self.route_requests, hit=on_trigger, prepare=self._prepare)
 
     def restore_initial_faults(self) -> None:

@@ -22,7 +22,7 @@ from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.node import derive_seed
 from mockcontroller.node.node_life import Action, NodeLife
 from mockcontroller.node.notifier import Notifier
-from mockcontroller.node.ports import ListenError, close_listeners, hold_ports, listen_for
+from mockcontroller.node.ports import ListenError, NodePorts, close_listeners, hold_ports
 from mockcontroller.node.quorum_wait import QuorumWait
 from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.options.listener_config import loopback_of
@@ -34,8 +34,7 @@ if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
     from mockcontroller.node.real_brokers.brokers import RealBrokers
     from mockcontroller.node.real_brokers.runner import BrokerRunner
-    from mockcontroller.options.listener_config import ListenerConfig, ListenerKind
-    from mockcontroller.options.node import NodeConfig
+    from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.state.committer import HeldCommitter
     from mockcontroller.state.node import NodeState
     from mockcontroller.state.raft import Raft
@@ -53,13 +52,15 @@ class ClusterNodes:
     def __init__(self, plan: Plan, on_request: Callable[[int, RequestContext], None] | None) -> None:
         self.changes = Notifier()
         """The notifier of each commit, election and triggered fault."""
-        self.listeners: dict[int, tuple[ListenerConfig, ...]] = {}
-        """The listeners of each node, killed ones included, with their bound ports."""
+        self.listeners = {node.node_id: plan.listeners_of(node) for node in plan.nodes}
+        """The listeners of each node, killed ones included. Once the cluster runs, they have their bound ports."""
+        self._ports = NodePorts()
         self._files = contextlib.ExitStack()
         self._running = RunningNodes(plan, on_request=on_request, on_hold=self.changes.notify)
         self._lives = {node.node_id: NodeLife(node.node_id) for node in plan.nodes}
-        for life in self._lives.values():
-            life.apply(Action.ADD)
+        self._turns_of_new_nodes = trio.Lock()
+        """Keeps `add` from extending ``_lives`` while an action has the turns of all nodes."""
+        self._holds_commits = False
         self._real_brokers: RealBrokers | None = None
         self._node_nursery: trio.Nursery | None = None
         """The nursery of the nodes' tasks, for as long as it takes new ones."""
@@ -191,41 +192,109 @@ class ClusterNodes:
 
         A node leads if it restores the majority.
         """
-        from mockcontroller.node.log_directory import change_directory
+        from mockcontroller.node.log_directory import DirectoryChange
+        from mockcontroller.node.property_changes import parse_property_changes
         from mockcontroller.node.release_change import change_release, parse_release
 
         if release is not None:
             release = parse_release(release)
-        directory = self.raft.broker_state.get_directory(node_id)
-        directory = change_directory(
-            directory,
-            is_new=new_log_directory,
-            is_original=original_log_directory,
-            free_bytes=free_bytes,
-            random=self._random,
-        )
+        property_changes = {} if properties is None else parse_property_changes(properties)
+        directory_change = DirectoryChange(new_log_directory, original_log_directory, free_bytes)
+        directory_change.check()
         is_real_broker = node_id in self.real_brokers
         simulates_directory = original_log_directory or free_bytes is not None
         needs_mock_broker = simulates_directory or (new_log_directory and not is_real_broker)
         if needs_mock_broker and node_id not in self.addresses("broker"):
             raise ClusterStateError(f"node {node_id!r} is not a mock broker, so it has no simulated log directory")
-        if is_real_broker or new_port or properties is not None:
+        if is_real_broker or new_port:
             runner = self._get_real_broker(node_id)
             from mockcontroller.node.real_brokers.restart import BrokerChanges
 
             changes = BrokerChanges.parse(
-                new_port=new_port, new_log_directory=new_log_directory, properties=properties, release=release
+                new_port=new_port, new_log_directory=new_log_directory, properties=property_changes, release=release
             )
             await runner.start(changes)
             return
+
         async with self._turn(node_id, Action.START):
-            config = next(node for node in self.plan.nodes if node.node_id == node_id)
+            directory = directory_change.apply(self.raft.broker_state.get_directory(node_id), self._random)
+            config = self.plan.get_node(node_id)
             if release is not None:
                 config = change_release(config, release, self.state.committed.features)
-            listeners = await self._reopen_listeners(node_id)
+            changed_plan = self.plan.with_node(config)
+            if property_changes:
+                from mockcontroller.node.node_properties import change_properties
+
+                changed_plan = change_properties(self.plan, config, property_changes, self.state)
+            listeners = await self._listen(changed_plan, node_id)
             self.raft.broker_state.directories[node_id] = directory
-            self.plan = self.plan.replace_node(config)
-            await self._launch(config, listeners)
+            self._take_node_from(changed_plan, node_id)
+            await self._launch(node_id, listeners)
+
+    async def add(self, entry: str) -> int:
+        """Start a further node with an empty disk, given in the form of ``--nodes``, and return its id."""
+        from mockcontroller.node.added_node import check_can_join, configure_node
+
+        config = configure_node(self.plan, entry, self._leader_state)
+        node_id = config.node_id
+        async with self._turns_of_new_nodes:
+            self._lives.setdefault(node_id, NodeLife(node_id))
+        async with self._turn(node_id, Action.ADD) as life:
+            check_can_join(self.plan, config, self._leader_state)
+            changed_plan = self.plan.with_node(config)
+            listeners = await self._listen(changed_plan, node_id)
+            # Like a node that restarts, it has no metadata until it hears from a leader.
+            self.raft.dead.add(node_id)
+            self.raft.replace_directory(node_id)
+            self._take_node_from(changed_plan, node_id)
+            if self._holds_commits:
+                self.committer_of(node_id).hold()
+            life.apply(Action.ADD)
+            await self._launch(node_id, listeners)
+        return node_id
+
+    async def delete(self, node_id: int) -> None:
+        """Remove a node that is down, together with its disks. Its registrations and its voter stay."""
+        if node_id in self.real_brokers:
+            raise ClusterStateError(f"cannot delete: node {node_id} is a real broker")
+        from mockcontroller.node.log_directory import create_directory
+
+        async with self._turn(node_id, Action.DELETE) as life:
+            plan = self.plan.remove_node(node_id)
+            if not any(node.is_controller for node in plan.nodes):
+                raise ClusterStateError(f"cannot delete: node {node_id} is the last controller, and has the only log")
+            self.plan = plan
+            del self.listeners[node_id]
+            self.raft.replace_directory(node_id)
+            self.raft.broker_state.directories[node_id] = create_directory(self._random)
+            life.apply(Action.DELETE)
+            self.changes.notify()
+
+    def hold_commits(self) -> None:
+        """Hold the commits of every node, also of one that is added later."""
+        self._holds_commits = True
+        for node_id in self._lives:
+            self.committer_of(node_id).hold()
+
+    def release_commits(self) -> None:
+        """End all holds on commits."""
+        self._holds_commits = False
+        for node_id in self._lives:
+            self.committer_of(node_id).release()
+
+    @property
+    def _leader_state(self) -> NodeState:
+        """The state of the leader, or else of any node. The voters of a static quorum may differ between them."""
+        leader = self.nodes.get(self.active_id)
+        return self.state if leader is None else leader.controller.state
+
+    def _take_node_from(self, changed_plan: Plan, node_id: int) -> None:
+        """Copy one node from a plan that may lack the latest changes of other nodes."""
+        config = changed_plan.get_node(node_id)
+        # A voter that only this node lists does not run, unless it sends a request.
+        known_ids = {*self._lives, *self.raft.remote_voter_ids}.union(*(node.voters for node in self.plan.nodes))
+        self.raft.dead |= set(config.static_voters) - known_ids
+        self.plan = self.plan.with_node(config, changed_plan.own_listeners.get(node_id))
 
     def _begin(self, plan: Plan) -> None:
         """Take the plan's initial state. With ``--absent-voters down``, the voters that do not run here are dead."""
@@ -253,7 +322,7 @@ class ClusterNodes:
     @contextlib.asynccontextmanager
     async def _turns_of_all(self) -> AsyncIterator[None]:
         """Take the turns of all nodes. Every caller takes them in the same order, so no two wait for each other."""
-        async with contextlib.AsyncExitStack() as turns:
+        async with self._turns_of_new_nodes, contextlib.AsyncExitStack() as turns:
             for life in self._lives.values():
                 await turns.enter_async_context(life.turn())
             yield
@@ -262,17 +331,23 @@ class ClusterNodes:
         if self._stopping.is_set():
             raise ClusterStateError("the mock has stopped")
 
-    async def _launch(self, config: NodeConfig, listeners: Sequence[OpenListener]) -> None:
+    async def _launch(self, node_id: int, listeners: Sequence[OpenListener]) -> None:
         """Start a node during its turn, and return once it accepts clients. It then owns the listeners."""
         if self._node_nursery is None:
             await close_listeners([listeners])
             raise ClusterStateError("the mock has stopped")
-        life = self._lives[config.node_id]
-        node = self._running.add(config, listeners, self.raft)
+        life = self._lives[node_id]
+        config = self.plan.get_node(node_id)
+        self.listeners[node_id] = tuple(listener.config for listener in listeners)
+        node = self._running.add(config, listeners, self.plan.security_of(config), self.raft)
         self._on_node_built()
-        on_exit = partial(self._on_node_exit, config.node_id)
+        on_exit = partial(self._on_node_exit, node_id)
         life.launch(self._node_nursery, node, listeners, wait_for=self._quorum_wait.wait_for_work, on_exit=on_exit)
         await life.wait_until_settled()
+        if not life.is_up:
+            # The cluster has ended. A caller that is cancelled with it must not add an error to the cause.
+            await trio.lowlevel.checkpoint()
+            raise ClusterStateError("the mock has stopped")
 
     def _on_node_built(self) -> None:
         """Prepare a node that has been added to `nodes`, before it serves its first request."""
@@ -303,16 +378,17 @@ class ClusterNodes:
         with contextlib.suppress(ListenError):
             self._files.enter_context(hold_ports(ports))
 
-    async def _reopen_listeners(self, node_id: int) -> tuple[OpenListener, ...]:
-        """Bind the addresses of a node that is down. Raises `ListenError`."""
-        listeners_by_node = await listen_for([node_id], self.listeners[node_id])
-        return listeners_by_node[node_id]
+    async def _listen(self, plan: Plan, node_id: int) -> tuple[OpenListener, ...]:
+        """Open the listeners that a node has in this plan. Raises `ListenError`."""
+        life = self._lives[node_id]
+        still_open = life.listeners if life.is_up and not self._stopping.is_set() else ()
+        return await self._ports.listen(node_id, plan.listeners_of(plan.get_node(node_id)), still_open)
 
     def _get_real_broker(self, node_id: int) -> BrokerRunner:
         if node_id not in self.real_brokers:
             broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
             raise ClusterStateError(
-                f"node {node_id!r} is not one of the real brokers ({broker_ids}), which new_port and properties are for"
+                f"node {node_id!r} is not one of the real brokers ({broker_ids}), which new_port is for"
             )
         return self.real_brokers[node_id]
 

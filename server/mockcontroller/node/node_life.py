@@ -140,6 +140,11 @@ class NodeLife:
         self._status_changed.set()
         self._status_changed = trio.Event()
 
+    def set_membership(self, *, is_member: bool) -> None:
+        """Add or delete a node that has no task, unless it has that state already."""
+        if is_member != (self._status is NodeStatus.DOWN):
+            self.apply(Action.ADD if is_member else Action.DELETE)
+
     def launch(
         self,
         nursery: trio.Nursery,

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
+from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from kafkaproto.common.command_options import OptionError
@@ -39,6 +40,21 @@ _SecuredListener = tuple["ListenerConfig", Mapping[str, "ListenerSecurity"]]
 """A listener, and its entry for `Security.access`, if it has one."""
 
 
+class _Options(dict[str, Any]):
+    """The options of a mock. The repr shows only the names, since a value may be a secret."""
+
+    def __repr__(self) -> str:
+        return f"Options({', '.join(self)})"
+
+
+class OwnListeners(NamedTuple):
+    """The listeners that a node has restarted with, and the node's own properties from which they were built."""
+
+    properties: Mapping[str, str]
+    listeners: tuple[ListenerConfig, ...]
+    security: Security
+
+
 class Plan(NamedTuple):
     """The validated options of a mock."""
 
@@ -51,6 +67,14 @@ class Plan(NamedTuple):
     """The listeners that the options give. The first is a controller listener. `listeners_of` has those of a node."""
     get_default_broker_listener: Callable[[], _SecuredListener]
     """Returns the listener of a broker if the options give none. It is built at the first call, for all brokers."""
+    options: Mapping[str, Any]
+    """The options, from which a node that is added or gets other properties is configured."""
+    applied_configs: tuple[tuple[str, str], ...] = ()
+    """The static configs of ``--config`` and ``--override`` that take effect, as pairs of name and value."""
+    must_authenticate: bool = False
+    """Whether a stored log has kept its SCRAM keys, because every listener authenticates."""
+    own_listeners: Mapping[int, OwnListeners] = MappingProxyType({})
+    """The nodes whose properties have changed their listeners, by id."""
     seed: int | None = None
     first_epoch: int = 1
     """The first leader epoch of a new log.
@@ -90,6 +114,8 @@ class Plan(NamedTuple):
 
         Raises ValueError if the security options do not fit the default broker listener that the node needs.
         """
+        if config.node_id in self.own_listeners:
+            return self.own_listeners[config.node_id].listeners
         listeners = tuple(listener for listener in self.listeners if listener.kind in config.roles)
         if config.roles <= self.default_roles:
             return listeners
@@ -98,6 +124,8 @@ class Plan(NamedTuple):
 
     def security_of(self, config: NodeConfig) -> Security:
         """Return the security that covers the listeners of a node. Raises as `listeners_of` does."""
+        if config.node_id in self.own_listeners:
+            return self.own_listeners[config.node_id].security
         if config.roles <= self.default_roles:
             return self.security
         _, access = self.get_default_broker_listener()
@@ -105,13 +133,45 @@ class Plan(NamedTuple):
 
     def list_used_listeners(self) -> list[ListenerConfig]:
         """Return each listener that at least one node has."""
-        nodes_by_roles = {node.roles: node for node in self.nodes}
-        by_name = {listener.name: listener for node in nodes_by_roles.values() for listener in self.listeners_of(node)}
+        by_name = {listener.name: listener for node in self.nodes for listener in self.listeners_of(node)}
         return list(by_name.values())
 
-    def replace_node(self, config: NodeConfig) -> Plan:
-        """Return the plan with this config for the node of its id."""
-        return self._replace(nodes=tuple(config if node.node_id == config.node_id else node for node in self.nodes))
+    def get_node(self, node_id: int) -> NodeConfig:
+        """Return the config of one of `nodes`."""
+        return next(node for node in self.nodes if node.node_id == node_id)
+
+    def with_node(self, config: NodeConfig, own_listeners: OwnListeners | None = None) -> Plan:
+        """Return the plan with this config for the node of its id, which may be a further one."""
+        nodes = {**{node.node_id: node for node in self.nodes}, config.node_id: config}
+        plan = self._replace(nodes=tuple(nodes.values()), several=self.several or len(nodes) > 1)
+        if own_listeners is None:
+            return plan
+        return plan._replace(own_listeners={**self.own_listeners, config.node_id: own_listeners})
+
+    def remove_node(self, node_id: int) -> Plan:
+        """Return the plan without a node."""
+        return self._replace(
+            nodes=tuple(node for node in self.nodes if node.node_id != node_id),
+            own_listeners={owner_id: own for owner_id, own in self.own_listeners.items() if owner_id != node_id},
+        )
+
+    def with_own_listeners(self, config: NodeConfig, properties: Mapping[str, str], options: Mapping[str, Any]) -> Plan:
+        """Return the plan in which a node has the listeners of these options. Raises ValueError if it cannot."""
+        listeners = listeners_of(options)
+        if listeners[0].name != config.listener_name:
+            raise OptionError(f"properties: the first controller listener must remain {config.listener_name}")
+        if config.is_broker and all(listener.kind != "broker" for listener in listeners):
+            listeners += (build_default_broker_listener(options, listeners),)
+        listeners = tuple(listener for listener in listeners if listener.kind in config.roles)
+
+        if self.security is OPEN_TO_ALL:
+            security = _build_security(options, listeners)
+        else:
+            # Clients must still trust the generated key.
+            security = self.security._replace(access=self.security.build_access(listeners))
+        if self.must_authenticate and not security.authenticates(listeners):
+            raise OptionError("properties: every listener must authenticate, since the log has SCRAM keys")
+        return self.with_node(config, OwnListeners(properties, listeners, security))
 
     def describe_fault_reach(self) -> FaultReach:
         """Describe which requests the faults of this mock can reach."""
@@ -196,6 +256,9 @@ class Plan(NamedTuple):
             limits=limits,
             listeners=listeners,
             get_default_broker_listener=get_default_broker_listener,
+            options=_Options(options),
+            applied_configs=properties,
+            must_authenticate=keeps_scram_keys,
             seed=options.get("seed"),
             first_epoch=_choose_first_epoch(options),
             store=store,
@@ -303,9 +366,10 @@ def _read_applied_properties(options: Mapping[str, Any]) -> tuple[tuple[str, str
 def _warn_of_ignored_overrides(options: Mapping[str, Any], listeners: Sequence[ListenerConfig]) -> None:
     if "override" not in options:
         return
-    from mockcontroller.options.node_settings import NodeSettings
+    from mockcontroller.options.node_settings import NodeSettings, read
 
-    NodeSettings(options).warn_of_ignored_overrides(listeners)
+    names = read(config=None, override=options["override"])
+    NodeSettings(options).warn_of_ignored(names, listeners, subject="--override")
 
 
 def _rename_controller_listener(
@@ -328,7 +392,8 @@ def _add_real_brokers(plan: Plan, options: Mapping[str, Any]) -> Plan:
         return plan
     from mockcontroller.node.real_brokers.config import add_real_brokers
 
-    _check_roles_with_real_brokers(plan.nodes)
+    check_roles_with_real_brokers(plan.nodes)
+    _check_topics_with_real_brokers(plan.nodes)
     return add_real_brokers(
         plan,
         number=options["real_brokers"],
@@ -337,7 +402,7 @@ def _add_real_brokers(plan: Plan, options: Mapping[str, Any]) -> Plan:
     )
 
 
-def _check_roles_with_real_brokers(nodes: Sequence[NodeConfig]) -> None:
+def check_roles_with_real_brokers(nodes: Sequence[NodeConfig]) -> None:
     """Raise `OptionError` for roles that cannot work with real brokers, which replace all mock brokers."""
     for node in nodes:
         if node.is_broker and node.values["roles"] is not None:
@@ -345,7 +410,10 @@ def _check_roles_with_real_brokers(nodes: Sequence[NodeConfig]) -> None:
                 f"--real-brokers cannot be used with the broker role of node {node.node_id}, since real brokers "
                 "replace mock ones; remove one of the two"
             )
-    # Only a mock broker takes the partitions of such a topic, and later hands them to the real brokers.
+
+
+def _check_topics_with_real_brokers(nodes: Sequence[NodeConfig]) -> None:
+    """Raise `OptionError` for a topic without replicas, if no mock broker can take it and hand it to the real ones."""
     for name, partitions, replicas in nodes[0].configs.topics:
         if replicas is None and not any(node.is_broker for node in nodes):
             raise OptionError(

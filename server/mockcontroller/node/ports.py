@@ -6,7 +6,7 @@ import errno
 import os
 import socket
 import sys
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 from contextlib import ExitStack
 
 import trio
@@ -78,6 +78,54 @@ async def listen_for_each(
     }
 
 
+class NodePorts:
+    """The port that each listener of each node has had. It stays that node's, also while the node is deleted."""
+
+    def __init__(self) -> None:
+        self._ports: dict[tuple[int, str, Address], int] = {}
+        """The bound port by node id, listener name and configured address."""
+
+    def record(self, node_id: int, configs: Iterable[ListenerConfig], listeners: Iterable[OpenListener]) -> None:
+        """Remember the ports that a node has got for these configs."""
+        for config, listener in zip(configs, listeners, strict=True):
+            self._ports[node_id, config.name, config.listen] = listener.config.listen.port
+
+    async def listen(
+        self, node_id: int, configs: Sequence[ListenerConfig], still_open: Iterable[OpenListener] = ()
+    ) -> tuple[OpenListener, ...]:
+        """Open a node's listeners at their former ports, and a new one at the first free port that no node has had.
+
+        A socket of ``still_open`` is duplicated, so that no other program takes its port, and no connection is
+        rejected. Raises `ListenError` if a listener cannot be opened, after closing the others.
+        """
+        duplicates = {listener.config.listen: listener.duplicate() for listener in still_open}
+        listeners: list[OpenListener] = []
+        try:
+            for config in configs:
+                port = self._ports.get((node_id, config.name, config.listen))
+                if port is None:
+                    listeners.append(await self._open_new(config))
+                    continue
+                config = config._replace(listen=config.listen._replace(port=port))
+                if config.listen in duplicates:
+                    listeners.append(duplicates.pop(config.listen)._replace(config=config))
+                else:
+                    listeners.append(await _open_in_range(config, port, port))
+        except BaseException:
+            await close_listeners([listeners])
+            raise
+        finally:
+            await close_listeners([duplicates.values()])
+        self.record(node_id, configs, listeners)
+        return tuple(listeners)
+
+    async def _open_new(self, config: ListenerConfig) -> OpenListener:
+        port = config.listen.port
+        if port == _ANY_PORT:
+            return await _open_in_range(config, port, port)
+        return await _open_in_range(config, port, min(port + _PORTS_TRIED, PORT_MAX), skipped=set(self._ports.values()))
+
+
 async def close_listeners(listeners_of_nodes: Iterable[Iterable[OpenListener]]) -> None:
     """Close the listeners of several nodes, even if the caller is cancelled."""
     with trio.CancelScope(shield=True):
@@ -112,10 +160,14 @@ async def _open_next(config: ListenerConfig, predecessors: Sequence[OpenListener
     return await _open_in_range(config, first_port, min(first_port + _PORTS_TRIED, PORT_MAX))
 
 
-async def _open_in_range(config: ListenerConfig, first_port: int, last_port: int) -> OpenListener:
-    """Open a listener on the first free port of an inclusive range."""
+async def _open_in_range(
+    config: ListenerConfig, first_port: int, last_port: int, skipped: Container[int] = ()
+) -> OpenListener:
+    """Open a listener on the first free port of an inclusive range. The ``skipped`` ports count as taken."""
     port = first_port
     while True:
+        while port in skipped and port < last_port:
+            port += 1
         try:
             sockets, bound_port = await open_listeners(config.listen._replace(port=port))
             if config.binds_both_loopbacks:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
-from mockcontroller.node.node import Node, endpoint_of
+from mockcontroller.node.node import Node, Security, endpoint_of
 
 if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
@@ -70,7 +70,7 @@ class RunningNodes:
         """Return whether a commit of this node waits for its release."""
         return node_id in self._committers and self._committers[node_id].has_held_commit
 
-    def add(self, config: NodeConfig, listeners: Sequence[OpenListener], raft: Raft) -> Node:
+    def add(self, config: NodeConfig, listeners: Sequence[OpenListener], security: Security, raft: Raft) -> Node:
         """Build a node that is about to start as a member of ``raft``."""
         if config.cluster_id is None and self._start_count:
             # The first node has drawn the cluster id.
@@ -83,7 +83,7 @@ class RunningNodes:
             offset = raft.log.end_offset
             raft.broker_state.add(config.node_id, endpoints, rack=rack, release=config.facts, offset=offset)
 
-        node = self._nodes[config.node_id] = self._build_node(config, raft)
+        node = self._nodes[config.node_id] = self._build_node(config, security, raft)
         return node
 
     def remove(self, node_id: int) -> None:
@@ -96,7 +96,7 @@ class RunningNodes:
         if self._plan.seed is not None:
             self._start_count = 0
 
-    def _build_node(self, config: NodeConfig, raft: Raft) -> Node:
+    def _build_node(self, config: NodeConfig, security: Security, raft: Raft) -> Node:
         seed = None
         if self._plan.seed is not None:
             # Each start has its own random values, which are the same in each run with this seed.
@@ -111,7 +111,7 @@ class RunningNodes:
             committer=self._add_disk_flush(self._committers.get(config.node_id)),
             on_request=on_request,
             raft=raft,
-            security=self._plan.security_of(config),
+            security=security,
         )
 
     def _add_disk_flush(self, committer: Committer | None) -> Committer | None:

@@ -8,7 +8,7 @@ This is an example of ``--nodes``::
 from __future__ import annotations
 
 import random
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import product
 from typing import Any
@@ -17,11 +17,13 @@ from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from mockcontroller.options.node import NODES_MAX, NodeConfig, Roles, StaleRegistration, parse_roles
-from mockcontroller.options.table import OPTIONS, Option, default_of
+from mockcontroller.options.table import OPTIONS, Option, Scope, default_of, get_or_default
 
 _EXPECTED_FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
 _NODE_SETTINGS = {option.flag.removeprefix("--"): option for option in OPTIONS.values() if option.in_nodes}
 """The options that ``--nodes`` can set for a single node, by the names that they have there."""
+_OPTIONS_OF_FIRST_NODES = ("nodes", "behaviour", "metadata_version", "register", "quorum", "voters", "static_voters")
+"""The options that an added node does not take as they are, since the cluster may have changed."""
 
 
 def node_configs(
@@ -78,6 +80,25 @@ def node_configs(
         raise OptionError(f"--voters {voter_ids}: one of --nodes must lead, and none is a voter")
     followers = [config._replace(registrations=()) for config in configs if config is not leader]
     return (leader, *followers)
+
+
+def added_node_config(text: str, options: Mapping[str, Any], *, quorum: str, voters: Sequence[int]) -> NodeConfig:
+    """Return the config of a node that joins a mock with these options and voters. Raises `OptionError`.
+
+    Kafka requires a controller of a static quorum to list itself, so by default it lists the voters and its own id.
+    """
+    entry = _NodeEntry.parse(text)
+    voter_ids = list(map(str, voters))
+    is_controller = entry.roles is None or "controller" in entry.roles
+    if quorum == "static" and is_controller and entry.node_id not in voter_ids:
+        voter_ids.append(entry.node_id)
+    shared = {
+        name: value
+        for name, value in options.items()
+        if OPTIONS[name].scope is Scope.CLUSTER and name not in _OPTIONS_OF_FIRST_NODES
+    }
+    quorum_options = {"quorum": quorum, "voters": voter_ids}
+    return entry.build_config(quorum_options, get_or_default(options, "behaviour"), shared)
 
 
 def list_own_roles(nodes: str | Iterable[str]) -> list[Roles | None]:

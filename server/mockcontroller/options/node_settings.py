@@ -54,7 +54,8 @@ _OUTBOUND = re.compile(r"sasl\.(login|client|kerberos|oauthbearer\.(token|assert
 """Settings for authenticating to other services, which the mock does not do."""
 _JAAS = "sasl.jaas.config"
 _PLAINTEXT = SecurityProtocol.PLAINTEXT.name
-_ALWAYS_APPLIED = (LISTENERS, ADVERTISED, PROTOCOLS, "controller.listener.names", *APPLIED_CONFIGS)
+_OF_LISTENERS = (LISTENERS, ADVERTISED, PROTOCOLS, "controller.listener.names")
+_ALWAYS_APPLIED = (*_OF_LISTENERS, *APPLIED_CONFIGS)
 """The settings that take effect whatever the security of the listeners is."""
 
 _log = logging.getLogger("mockcontroller.options")
@@ -76,6 +77,11 @@ def read(config: str | PathLike[str] | None, override: str | Iterable[str]) -> S
     entries = [override] if isinstance(override, str) else override
     settings.update(map(_parse_override, entries))
     return settings
+
+
+def shapes_listeners(name: str) -> bool:
+    """Return whether a setting can change a node's listeners or their security."""
+    return name in _OF_LISTENERS or name.startswith(PROVIDERS) or _is_security_setting(listener_suffix(name) or name)
 
 
 def _read_file(path: str | PathLike[str]) -> Settings:
@@ -157,14 +163,14 @@ class NodeSettings:
         """Return one listener with its protocol and security settings, which it may copy from one of ``listeners``."""
         return self._add_security(listener, self._choose_template(listener, listeners))
 
-    def warn_of_ignored_overrides(self, listeners: Sequence[ListenerConfig]) -> None:
-        """Warn of each override without an effect."""
+    def warn_of_ignored(self, names: Iterable[str], listeners: Sequence[ListenerConfig], *, subject: str) -> None:
+        """Warn of each of these overrides that has no effect. ``subject`` says how the user has given them."""
         applied = {*_ALWAYS_APPLIED, *APPLIED_OPTIONS}
         for listener in listeners:
             applied.update(self._list_applied(listener))
         already_reported = {*self._list_client_settings(), *self._list_without_listener()}
 
-        for name in read(config=None, override=self._options.get("override", ())):
+        for name in names:
             if name in applied or name in already_reported or name.startswith(PROVIDERS):
                 continue
             if name in REQUIRED_OPTIONS:
@@ -180,7 +186,7 @@ class NodeSettings:
                 advice = f"; {remedy}"
             else:
                 advice = ""
-            _log.warning("ignoring --override %s: it has no effect on this mock%s", name, advice)
+            _log.warning("ignoring %s %s: it has no effect on this mock%s", subject, name, advice)
 
     def list_unread_properties(self) -> Settings:
         """Return the file's properties that the mock does not read, and that no other warning covers."""

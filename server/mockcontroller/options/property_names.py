@@ -7,10 +7,16 @@ from collections.abc import Iterable
 from mockcontroller.options.table import CONTROLLER_SETTINGS, GROUPS, NUMBER
 
 
+def format_property_value(value: object) -> str:
+    """Return a value as server.properties spells it."""
+    return str(value).lower() if isinstance(value, bool) else str(value)
+
+
 def _index_by_property(options: Iterable[str]) -> dict[str, str]:
     return {option.replace("_", "."): option for option in options}
 
 
+VOTERS = "controller.quorum.voters"
 AUTHORIZER = "authorizer.class.name"
 LIMIT_PROPERTIES = {
     "socket.request.max.bytes": "max_frame_bytes",
@@ -27,7 +33,8 @@ REQUIRED_OPTIONS = {
     # A production file must neither renumber a test's nodes nor lock out its clients.
     "node.id": "node_id",
     "broker.id": "node_id",
-    "controller.quorum.voters": "static_voters",
+    "process.roles": "roles",
+    VOTERS: "static_voters",
     AUTHORIZER: "authorizer",
     **_index_by_property(("super_users", "allow_everyone_if_no_acl_found")),
     # The timers and limits of production can make a test time out.

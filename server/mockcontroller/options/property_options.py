@@ -29,13 +29,23 @@ def read_property_options(options: Mapping[str, Any]) -> dict[str, Any]:
         if name not in properties or option in options:
             continue
         try:
-            value = _parse(name, properties[name], OPTIONS[option])
-            _check(name, value, options)
+            value = parse_property(name, properties[name])
+            _check_replicas(name, value, options)
         except ConfigError as error:
             _log.warning("ignoring %s: %s", name, error.rule)
         else:
             values[option] = value
     return values
+
+
+def parse_property(name: str, text: str) -> Any:
+    """Return the value that one of `APPLIED_OPTIONS` gives its option. Raises `ConfigError`."""
+    value = _parse(name, text, OPTIONS[APPLIED_OPTIONS[name]])
+    if isinstance(value, str) and value.encode(errors="replace").decode() != value:
+        raise ConfigError(name, "must be valid Unicode")
+    if name == "broker.rack" and len(value.encode()) > STRING_MAX_BYTES:
+        raise ConfigError(name, f"may not be longer than {STRING_MAX_BYTES} bytes")
+    return value
 
 
 def _parse(name: str, text: str, option: Option) -> Any:
@@ -53,12 +63,8 @@ def _parse(name: str, text: str, option: Option) -> Any:
     return number
 
 
-def _check(name: str, value: Any, options: Mapping[str, Any]) -> None:
-    """Raise `ConfigError` for a value that would stop the mock from starting, or from creating topics."""
-    if isinstance(value, str) and value.encode(errors="replace").decode() != value:
-        raise ConfigError(name, "must be valid Unicode")
-    if name == "broker.rack" and len(value.encode()) > STRING_MAX_BYTES:
-        raise ConfigError(name, f"may not be longer than {STRING_MAX_BYTES} bytes")
+def _check_replicas(name: str, value: Any, options: Mapping[str, Any]) -> None:
+    """Raise `ConfigError` for a value that would keep the mock from creating topics."""
     # A production file is often used for a smaller mock.
     if name == "default.replication.factor" and value > max(1, _count_brokers(options)):
         raise ConfigError(name, "the mock starts fewer brokers; to apply it anyway, use --default-replication-factor")

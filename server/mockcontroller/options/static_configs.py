@@ -27,7 +27,7 @@ def read_static_configs(options: Mapping[str, Any]) -> dict[str, str]:
         if name not in properties:
             continue
         try:
-            configs[name] = _canonicalize(name, properties[name])
+            configs[name] = canonicalize(name, properties[name])
         except ConfigError as error:
             if name in read(config=None, override=overrides):
                 raise OptionError(f"--override {name}: {error.rule}") from None
@@ -36,7 +36,7 @@ def read_static_configs(options: Mapping[str, Any]) -> dict[str, str]:
     return configs
 
 
-def _canonicalize(name: str, text: str) -> str:
+def canonicalize(name: str, text: str) -> str:
     """Validate a broker config's value, and return its canonical form. Raises `ConfigError`."""
     # Imported only if there is a value, because the definitions take time to read.
     from kafkaproto.config.builtin import definitions

@@ -30,6 +30,7 @@ from kafkaproto.protocol.addresses import Address, parse_addresses
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.records.state_files import META_PROPERTIES_FILE, MetaProperties, write_meta_properties
+from mockcontroller.options.property_names import format_property_value
 from mockcontroller.real_kafka.process import NodeFailedError, RealNode, random_uuid
 
 Role = Literal["broker", "controller"]
@@ -205,11 +206,6 @@ def join_mock(
         interval_ms = choose_heartbeat_interval_ms(mock.broker_session_timeout_ms)
         properties.setdefault("broker.heartbeat.interval.ms", str(interval_ms))
     return JoiningNode(version, role, find_quorum(mock.bootstrap), node_id, properties=properties)
-
-
-def format_property_value(value: object) -> str:
-    """Return a value as server.properties spells it."""
-    return str(value).lower() if isinstance(value, bool) else str(value)
 
 
 class JoiningNode(RealNode):

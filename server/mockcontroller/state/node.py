@@ -257,6 +257,11 @@ class NodeState:
         """Return the listener name, host and port of each advertised endpoint of a voter."""
         return [(name, *self.address_of(voter.voter_id, name, host, port)) for name, host, port in voter.endpoints]
 
+    def can_reach_leader(self, node_id: int) -> bool:
+        """Return whether a local node has the leader's address. In a static quorum, only its own list has that."""
+        member = self.raft.members.get(node_id)
+        return self.pending.quorum.kraft_version > 0 or member is None or self.raft.leader_id in member.voter_ids
+
     def live_voters(self) -> tuple[Voter, ...]:
         """Return the voter set that Raft currently uses.
 

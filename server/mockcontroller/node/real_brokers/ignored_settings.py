@@ -19,9 +19,8 @@ from mockcontroller.node.real_brokers.properties import OPTION
 from mockcontroller.options.api_versions import list_api_versions
 from mockcontroller.options.controller_properties import CONTROLLER_PROPERTIES, describe_remedy
 from mockcontroller.options.listener_config import LOCAL_HOSTS
-from mockcontroller.options.property_names import LIMIT_PROPERTIES
+from mockcontroller.options.property_names import LIMIT_PROPERTIES, format_property_value
 from mockcontroller.options.table import default_of, flag
-from mockcontroller.real_kafka.quorum_member import format_property_value
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan

@@ -8,7 +8,7 @@ from typing import NamedTuple
 
 from kafkaproto.common.command_options import OptionError
 from mockcontroller.options.node_settings import Settings
-from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES, format_property_value
+from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES
 
 OPTION = "--real-broker-property"
 BROKER_ID_PREFIX = re.compile(r"^([0-9]{1,10})\s*:\s*")
@@ -42,19 +42,10 @@ def parse_property_option(entries: str | Iterable[str]) -> UserProperties:
     return UserProperties(shared, by_broker)
 
 
-def parse_property_changes(changes: object) -> dict[str, str | None]:
-    """Parse the ``properties`` of a restart, in which ``None`` removes a value. Raises `OptionError`."""
-    if not isinstance(changes, Mapping):
-        raise OptionError(f"properties: expected a mapping of names to values, not {type(changes).__name__}")
-    parsed: dict[str, str | None] = {}
-    for name, value in changes.items():
-        if not isinstance(name, str) or not re.fullmatch(r"[^\s=:]+", name):
-            raise OptionError("properties: expected names such as broker.rack")
+def check_settable(names: Iterable[str]) -> None:
+    """Raise `OptionError` if a restart cannot change one of these properties of a real broker."""
+    for name in names:
         _check_is_settable(name, subject=f"properties: {name}")
-        if not isinstance(value, str | int | float | None):
-            raise OptionError(f"properties: {name}: expected a string, number or boolean, not {type(value).__name__}")
-        parsed[name] = None if value is None else format_property_value(value).strip()
-    return parsed
 
 
 def _check_is_settable(name: str, *, subject: str) -> None:

@@ -11,7 +11,7 @@ from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.protocol.releases import release_facts, release_of
 from mockcontroller.node.real_brokers.config import BrokerSettings, RealBrokerConfig
 from mockcontroller.node.real_brokers.ignored_settings import warn_of_ignored_properties
-from mockcontroller.node.real_brokers.properties import parse_property_changes
+from mockcontroller.node.real_brokers.properties import check_settable
 from mockcontroller.node.release_change import check_finalized_levels
 from mockcontroller.options.node import parse_known_release
 from mockcontroller.options.node_settings import Settings
@@ -31,15 +31,16 @@ class BrokerChanges(NamedTuple):
 
     @classmethod
     def parse(
-        cls, *, new_port: bool, new_log_directory: bool, properties: object, release: str | None
+        cls, *, new_port: bool, new_log_directory: bool, properties: Mapping[str, str | None], release: str | None
     ) -> BrokerChanges:
         """Build the changes from the arguments of ``start``. Raises `OptionError`."""
         if type(new_port) is not bool:
             raise OptionError(f"new_port: expected a boolean, not {new_port!r}")
+        check_settable(properties)
         return cls(
             new_port=new_port,
             new_log_directory=new_log_directory,
-            properties={} if properties is None else parse_property_changes(properties),
+            properties=properties,
             version=None if release is None else _choose_version(release),
         )
 

@@ -6,14 +6,16 @@ import pytest
 
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.releases import release_facts
+from mockcontroller.node.property_changes import parse_property_changes
 from mockcontroller.node.real_brokers.restart import BrokerChanges
 from tests.support.mocks.control_port import control_port
 
-NO_CHANGES = {"new_port": False, "new_log_directory": False, "properties": None, "release": None}
+NO_CHANGES = {"new_port": False, "new_log_directory": False, "properties": {}, "release": None}
 
 
 def parse_changes(**arguments):
-    return BrokerChanges.parse(**NO_CHANGES | arguments)
+    arguments = NO_CHANGES | arguments
+    return BrokerChanges.parse(**arguments | {"properties": parse_property_changes(arguments["properties"])})
 
 
 @pytest.mark.parametrize(
@@ -53,7 +55,6 @@ def test_a_release_runs_its_measured_version_unless_it_names_a_patch():
         ("GET", "/in-sync", None),
         ("POST", "/roll", None),
         ("POST", "/nodes/3000/start", {"new_port": True}),
-        ("POST", "/nodes/3000/start", {"properties": {"broker.rack": "a"}}),
     ],
 )
 def test_controls_are_rejected_without_real_brokers(method, path, body):
