@@ -81,7 +81,8 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
 def build_shutdown_batch(broker_id: int, node: NodeState) -> Sequence[PendingBatch]:
     """Return the batch of the controlled shutdown of a mock node's broker. The broker stays registered."""
     broker = node.pending.brokers.get(broker_id)
-    if broker is None or broker.fenced or not node.is_own(broker):
+    has_restarted = broker_id in node.raft.broker_state.endpoints
+    if broker is None or broker.fenced or not node.is_own(broker) or has_restarted:
         return []
     # As in Kafka, a broker that leads no partition is only fenced.
     records: list[Message] = [shutdown_record(broker)] if is_leader(node, broker_id) else []

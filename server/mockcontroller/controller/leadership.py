@@ -6,6 +6,7 @@ before each election, with exponential backoff.
 
 A leader that was removed from the voters resigns once the removal is committed, but its controller notices that only a
 moment later. So tools that remove a controller and then unregister it still find it active (kafka-behaviour, §6).
+``state/handover.py`` has the phases that follow.
 
 The durations below apply at the default fetch timeout. A lower timeout shortens them in proportion.
 """
@@ -50,7 +51,10 @@ ELECTION_S = 0.2
 """How long an election takes after a leader died. Real nodes took 0.1 to 0.9 s (kafka-behaviour, §8)."""
 
 RESIGNATION_DELAY_S = 0.5
-"""How long it takes from the commit that removed the leader from the voters until the next voter leads."""
+"""How long the nodes still name a leader after the commit that removed it from the voters."""
+
+LEADERLESS_S = 0.05
+"""How long idle real nodes name no leader during a handover (kafka-behaviour, §6)."""
 
 _PARTITIONS_PER_BATCH = 1000
 """The number of partitions at which a batch of ``--topic`` topics is closed, so that other events can run."""
@@ -113,6 +117,13 @@ class Leadership:
     @property
     def api_versions(self) -> Mapping[int, tuple[int, int]]:
         return self._state.gates["controller"]
+
+    @property
+    def leaderless_s(self) -> float:
+        return self._get_leaderless_s(default_s=self._shorten(LEADERLESS_S))
+
+    def call_later(self, seconds: float, event: Callable[[], None]) -> None:
+        self._queue.put_later(seconds, event)
 
     def review_majority(self) -> None:
         if not self._state.leads:
@@ -177,7 +188,7 @@ class Leadership:
         leader_pause = raft.pauses.get(raft.leader_id)
 
         def is_still_leaderless() -> bool:
-            return raft.leader_id == NO_LEADER and raft.epoch == epoch
+            return raft.leader_id == NO_LEADER and raft.epoch == epoch and not raft.is_handing_over
 
         def on_fetch_timeout() -> None:
             if is_since(self._state.config.release, PRE_VOTES) and not raft.has_majority(self.voter_ids):
@@ -204,7 +215,9 @@ class Leadership:
 
     def start_election(self) -> None:
         node = self._state
-        if node.raft.remote_voter_ids and self._ensure_election().needed:
+        if node.raft.is_handing_over:
+            self._notify_election_waiters()
+        elif node.raft.remote_voter_ids and self._ensure_election().needed:
             if node.leads:
                 node.raft.vacate()
             self._ensure_election().begin()
@@ -230,23 +243,30 @@ class Leadership:
         if not node.config.dynamic and not node.configured_voters:
             node.configured_voters = build_initial_voters(node)
         if node.raft.leader is None or node.leads:
-            self.try_to_lead(promise)
+            self._stand_for_election(promise)
         else:
             promise.set_result(None)
 
     def try_to_lead(self, promise: Promise[None]) -> None:
-        """Try to lead. The promise resolves once this node is active, or is known not to lead."""
-        if self._state.is_active:
-            promise.set_result(None)
-            return
-        self._election_waiters.append(promise)
-        if not self._state.leads:
-            self.start_election()
+        """Try to lead on request. The promise resolves once this node is active, or is known not to lead yet.
+
+        With the option ``leaderless_ms``, the node only becomes the successor in a handover.
+        """
+        node = self._state
+        raft = node.raft
+        leaderless_s = self._get_leaderless_s(default_s=0)
+        has_predecessor = raft.is_handing_over or raft.leader_id not in (NO_LEADER, *raft.remote_voter_ids)
+        if node.may_lead and not node.leads:
+            if leaderless_s and has_predecessor:
+                raft.handover.begin(self, leaderless_s, successor_id=self.node_id)
+            elif raft.is_handing_over:
+                raft.vacate()
+        self._stand_for_election(promise)
 
     def hand_over(self) -> None:
-        """Resign, so that the next voter leads. Does nothing if this node does not lead."""
+        """Resign on request, so that the next voter leads. Does nothing if this node does not lead."""
         if self._state.raft.leader is self:
-            self._state.raft.elect_next(self, self.node_id)
+            self._state.raft.handover.begin(self, self._get_leaderless_s(default_s=0))
 
     def commit_failed(self) -> None:
         """Give up leadership, and start a new election.
@@ -258,7 +278,7 @@ class Leadership:
         self._deactivate()
         if not self._state.may_lead:
             # This node has lost its majority.
-            self.hand_over()
+            self._yield_leadership()
             return
         if was_active:
             self.start_election()
@@ -292,6 +312,24 @@ class Leadership:
         ratio: float = self._state.config.values[name] / OPTIONS[name].default
         return seconds * min(ratio, 1)
 
+    def _get_leaderless_s(self, *, default_s: float) -> float:
+        leaderless_ms: int | None = self._state.config.values["leaderless_ms"]
+        return default_s if leaderless_ms is None else leaderless_ms / 1000
+
+    def _stand_for_election(self, promise: Promise[None]) -> None:
+        """Try to lead. The promise resolves once this node is active, or is known not to lead."""
+        if self._state.is_active:
+            promise.set_result(None)
+            return
+        self._election_waiters.append(promise)
+        if not self._state.leads:
+            self.start_election()
+
+    def _yield_leadership(self) -> None:
+        """Let the next voter lead at once, if this node leads."""
+        if self._state.raft.leader is self:
+            self._state.raft.elect_next(self, self.node_id)
+
     def _support_another_candidate(self) -> None:
         """Let another voter lead a quorum that has no leader, since this node cannot."""
         raft = self._state.raft
@@ -304,7 +342,7 @@ class Leadership:
     def _lead_again_or_resign(self) -> None:
         if not self._state.may_lead:
             # In a static quorum, another voter may have a majority by its own list.
-            self.hand_over()
+            self._yield_leadership()
         self.start_election()
 
     def _begin_epoch(self, epoch: int) -> None:
@@ -362,12 +400,7 @@ class Leadership:
         def resign() -> None:
             if node.epoch == epoch and node.leads:
                 logger.info("this node resigns: it is no longer a voter")
-                node.raft.resign()
-                self._queue.put_later(self._shorten(RESIGNATION_DELAY_S), hand_over)
-
-        def hand_over() -> None:
-            if node.epoch == epoch:
-                self.hand_over()
+                node.raft.handover.begin_after_resignation(self, self._shorten(RESIGNATION_DELAY_S))
 
         # The requests that wait for this commit get their responses first.
         self._queue.put(resign)

@@ -13,22 +13,25 @@ Errors, in this order:
 
 The leader then sends ApiVersions to the new voter, which can lead to further errors:
 
-9. REQUEST_TIMED_OUT (7) if the new voter does not respond in time.
+9. REQUEST_TIMED_OUT (7) if the new voter does not respond within 2 s. As in Kafka, TimeoutMs is ignored.
 10. INVALID_REQUEST (42) if the new voter does not support the finalized kraft.version.
-11. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the fetch timeout. The
+11. REQUEST_TIMED_OUT (7) unless an observer with this id and this directory id has caught up with the leader.
+12. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the fetch timeout. The
     change stays in the log.
 
 A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
 sets AckWhenCommitted to false.
 
-The mock does not check that the new voter has caught up with the log. From its first fetch on, the voter counts towards
-the majority with the offset that it has reached. A voter that never fetches is simulated, and acknowledges every record
-at once.
+A remote observer has caught up if it has reached the end of this leader's log at any time, even if it is behind now.
+As a voter, it counts towards the majority with the offset that it has reached.
 """
 
 from __future__ import annotations
 
+import uuid
+
 from kafkaproto.common.constants import AclOperation
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.messages import AddRaftVoterRequest, AddRaftVoterResponse, ApiVersionsResponse
 from kafkaproto.protocol.api_keys import ApiKey
@@ -40,8 +43,8 @@ from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
 
-QUORUM_REQUEST_TIMEOUT_MS = 2_000
-"""The default of controller.quorum.request.timeout.ms, which caps the leader's wait for the new voter."""
+QUORUM_REQUEST_TIMEOUT_S = 2.0
+"""The default of controller.quorum.request.timeout.ms, which is the leader's wait for the new voter."""
 
 
 @decides_itself(ApiKey.ADD_RAFT_VOTER, operation=AclOperation.ALTER)
@@ -66,7 +69,7 @@ def add_raft_voter(node: NodeState, context: RequestContext) -> ControllerResult
     dial = node.dial
     address = changes.endpoint_of(node, changes.endpoints(request.listeners))
     assert address is not None
-    timeout_s = max(0, min(request.timeout_ms, QUORUM_REQUEST_TIMEOUT_MS)) / 1000
+    timeout_s = QUORUM_REQUEST_TIMEOUT_S
     if request.voter_id in node.raft.pauses:
         # A lower fetch timeout shortens this wait, but must not fail the probe of a node that is merely slow.
         timeout_s = min(timeout_s, node.config.fetch_timeout_s)
@@ -100,10 +103,18 @@ def _add_voter(
             f"controller {request.voter_id} supports kraft.version {lowest} to {highest}, and {level} is finalized",
         )
 
+    if not _has_caught_up(node, request.voter_id, request.voter_directory_id):
+        return _reject(
+            ErrorCode.REQUEST_TIMED_OUT,
+            f"no observer with the id {request.voter_id} and the directory id "
+            f"{uuid_to_text(request.voter_directory_id)} has caught up with the leader",
+        )
+
     endpoints = changes.endpoints(request.listeners)
     voter = Voter(request.voter_id, request.voter_directory_id, endpoints, kraft_versions=(lowest, highest))
     voters = [*node.live_voters(), voter]
-    node.raft.record_new_voter(voter)
+    # A remote voter is marked as such at once, because it may stop before its first fetch as a voter.
+    node.raft.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
     return ControllerResult(
         AddRaftVoterResponse(error_message=None),
         batches=(changes.voters_batch(voters),),
@@ -111,6 +122,14 @@ def _add_voter(
         lost=_build_error_response(ErrorCode.NOT_LEADER_OR_FOLLOWER, message=""),
         time_limit=changes.build_time_limit(node, voters, _build_error_response),
     )
+
+
+def _has_caught_up(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> bool:
+    raft = node.raft
+    if replica_id in raft.members:
+        return raft.is_replicating(replica_id) and raft.members[replica_id].directory_id == directory_id
+    follower = raft.replication.followers.find(replica_id, directory_id)
+    return follower is not None and follower.caught_up_ms >= 0
 
 
 def _find_kraft_versions(api_versions: ApiVersionsResponse) -> tuple[int, int]:

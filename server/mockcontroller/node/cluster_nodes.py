@@ -117,6 +117,8 @@ class ClusterNodes:
             if not controller.state.may_lead:
                 raise ClusterStateError(f"node {node_id} {_explain_ineligibility(controller.state)}, so it can't lead")
             await self._wait_for_work(controller.lead, leader_id=node_id)
+        if self.raft.is_handing_over:
+            await self._quorum_wait.wait_for_active_leader()
 
     async def resign(self) -> int:
         """Make the leader resign. Returns the next leader's id once it is active or stalled, or -1 without one."""
@@ -143,22 +145,26 @@ class ClusterNodes:
         return self.active_id
 
     async def shut_down(self, node_id: int) -> None:
-        """End a node or a real broker gracefully."""
+        """End a node or a real broker gracefully. Returns once a leader has its successor, and a broker is fenced."""
         if node_id in self.real_brokers:
             await self.real_brokers[node_id].stop()
             return
         async with self._turn(node_id, Action.STOP) as life:
             if node_id in self.raft.pauses:
                 self._resume(life)
+            was_leader = node_id == self.active_id
             is_broker = node_id in self.raft.broker_state.endpoints
             self.raft.stop(node_id)
             life.apply(Action.STOP)
             await life.wait_until_settled()
-            await self._quorum_wait.wait_for_active_leader()
-            if is_broker:
-                from mockcontroller.controller.combined_nodes import fence_stopped_broker
 
-                await self._wait_for_work(partial(fence_stopped_broker, self.raft, node_id))
+        # The turn has ended, so that the node can start again during a long handover.
+        if was_leader or is_broker:
+            await self._quorum_wait.wait_for_active_leader()
+        if is_broker:
+            from mockcontroller.controller.combined_nodes import fence_stopped_broker
+
+            await self._wait_for_work(partial(fence_stopped_broker, self.raft, node_id))
 
     async def pause(self, node_id: int) -> None:
         """Suspend a node or a real broker."""

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -33,10 +34,12 @@ class QuorumWait:
         self._stopping = stopping
 
     async def wait_for_active_leader(self) -> None:
-        """Return once the leader is active, unless the quorum is stalled or no local node leads."""
+        """Return once any handover has ended, and its leader is active, stalled or not a local node."""
         raft = self._raft
 
         def has_settled() -> bool:
+            if raft.is_handing_over:
+                return False
             if raft.leader is None or self._is_stalled():
                 return True
             return self._nodes.by_id[raft.leader_id].controller.state.is_active
@@ -76,7 +79,10 @@ class QuorumWait:
         high_watermark = self._raft.high_watermark
         with trio.move_on_after(PROGRESS_TIMEOUT_S) as timeout:
             while not condition() and not self._stopping.is_set():
-                if self._raft.high_watermark > high_watermark:
+                if self._raft.is_handing_over:
+                    # A handover ends by its own timer, and the user decides its length.
+                    timeout.deadline = math.inf
+                elif self._raft.high_watermark > high_watermark or timeout.deadline == math.inf:
                     high_watermark = self._raft.high_watermark
                     timeout.relative_deadline = PROGRESS_TIMEOUT_S
                 changed = trio.Event()

@@ -52,6 +52,15 @@ class Member(Protocol):
         """The version range of each API that the node's controller listeners serve."""
         ...
 
+    @property
+    def leaderless_s(self) -> float:
+        """How long the quorum has no leader after this leader was stopped or removed from the voters."""
+        ...
+
+    def call_later(self, seconds: float, event: Callable[[], None]) -> None:
+        """Call ``event`` after a delay, unless the node ends first. A pause extends the delay."""
+        ...
+
     def look_for_leader(self) -> None:
         """Discover the leader after a remote node has led or stood for election, and lead if there is none."""
         ...
@@ -97,7 +106,10 @@ class Member(Protocol):
         ...
 
     def start_election(self) -> None:
-        """Begin a new epoch as its leader, if a majority of the node's voters would elect it."""
+        """Begin a new epoch as its leader, if a majority of the node's voters would elect it.
+
+        Does nothing during a handover.
+        """
         ...
 
     async def write(self, decide: Callable[[NodeState], Sequence[PendingBatch]]) -> int:

@@ -29,6 +29,7 @@ from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.messages.base import ZERO_UUID
 from mockcontroller.state.broker_state import BrokerState
+from mockcontroller.state.handover import Handover
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
@@ -101,6 +102,7 @@ class Raft:
         self.leader_id = NO_LEADER
         self.has_resigned = False
         """Whether the leader has resigned, while all nodes still name it. It then writes nothing."""
+        self.handover = Handover(self)
         self.high_watermark = high_watermark
         self.acknowledged_end = high_watermark
         """The end offset that the leader itself acknowledges. Nodes that fetch are sent no records beyond it."""
@@ -127,7 +129,7 @@ class Raft:
         self.persist_remote_voters: Callable[[Iterable[int]], None] = lambda _: None
         """Called when the remote voters change, so that they are known after a restart."""
         self.on_change: Callable[[], None] = lambda: None
-        """Called after each commit and each change of the leader."""
+        """Called after each commit, each change of the leader, and the end of a handover."""
         self._voted_for = voted_for
         """The remote candidate that got the vote in this epoch."""
         self._members: dict[int, Member] = {}
@@ -210,6 +212,11 @@ class Raft:
         return self.leader_id != NO_LEADER and self.leader_id not in self.pauses and not self.has_resigned
 
     @property
+    def is_handing_over(self) -> bool:
+        """Whether a leader has stepped down, and the election of its successor is still to come."""
+        return self.handover.is_running
+
+    @property
     def committing_leader(self) -> Member | None:
         """The leader, if it is a local member whose writes need not wait for a node to return."""
         leader = self.leader
@@ -244,6 +251,10 @@ class Raft:
     def acknowledges(self, voter_id: int) -> bool:
         """Return whether the voter counts towards a majority, and so may lead."""
         return voter_id not in self.dead and voter_id not in self.lagging and not self.has_lost_directory(voter_id)
+
+    def is_replicating(self, node_id: int) -> bool:
+        """Return whether the node is a member that keeps up with the leader: it is not paused, and does not lag."""
+        return node_id in self._members and node_id not in self.dead and node_id not in self.lagging
 
     def is_simulated(self, voter_id: int) -> bool:
         """Return whether the voter acknowledges records although no node runs for it."""
@@ -320,15 +331,6 @@ class Raft:
             for member in self._members.values():
                 member.look_for_leader()
 
-    def record_new_voter(self, voter: Voter) -> None:
-        """Record a new voter. It is remote if it has fetched, regardless of any former voter with the same id."""
-        if self.replication.followers.find(voter.voter_id, voter.directory_id) is not None:
-            # The voter is marked as remote at once, because it may stop before its first fetch as a voter.
-            self.record_voter_contact(voter.voter_id, voter.directory_id, [voter])
-        elif voter.voter_id in self.remote_voter_ids:
-            self.remote_voter_ids.remove(voter.voter_id)
-            self.persist_remote_voters(self.remote_voter_ids)
-
     def acknowledged_by_majority(self, voters: Sequence[Voter]) -> int:
         """Return the highest end offset that more than half of the voters have acknowledged."""
         if not voters:
@@ -361,6 +363,7 @@ class Raft:
         self.remote_voter_ids.discard(node_id)
         if is_restart:
             member.forget_high_watermark()
+        self.handover.start_timer(member)
         member.follow(self.leader_id, self.epoch)
         member.advance(self.high_watermark)
         if is_restart:
@@ -376,13 +379,14 @@ class Raft:
             if self.leader is member:
                 self.vacate()
             del self._members[member.node_id]
+            self.handover.review()
 
     def kill(self, node_id: int) -> None:
         """Remove a node as if it had crashed. If it was the leader, an election follows after the fetch timeout."""
         self._remove(self._members[node_id], hands_over=self.has_resigned)
 
     def stop(self, node_id: int) -> None:
-        """Remove a node that shuts down gracefully. If it was the leader, the next voter leads at once."""
+        """Remove a node that shuts down gracefully. If it was the leader, a handover begins."""
         member = self._members[node_id]
         # A leader announces its end only to the other voters.
         self._remove(member, hands_over=any(voter_id != node_id for voter_id in member.voter_ids))
@@ -391,7 +395,7 @@ class Raft:
         node_id = member.node_id
         self._mark_dead(member)
         if self.leader is member and hands_over:
-            self.elect_next(member, former_leader_id=node_id)
+            self.handover.begin(member, member.leaderless_s)
         elif self.leader is member:
             member.step_down()
             self.leader_id = NO_LEADER
@@ -445,7 +449,9 @@ class Raft:
 
     def _handle_loss(self, lost: Member) -> None:
         """Start the timeouts by which the other nodes notice that this one is silent."""
-        if self.leader_id == NO_LEADER or self.leader is lost:
+        if self.is_handing_over:
+            self.handover.review()
+        elif self.leader_id == NO_LEADER or self.leader is lost:
             for member in self._iter_members_except(lost):
                 member.schedule_election()
         elif self.leader is not None:
@@ -470,7 +476,7 @@ class Raft:
         """Let the live followers fetch the records that the leader has acknowledged, but not committed."""
         if self.acknowledged_end > self.high_watermark:
             for member in self._iter_members_except(self.leader):
-                if member.node_id not in self.dead and member.node_id not in self.lagging:
+                if self.is_replicating(member.node_id):
                     member.replicate(self.acknowledged_end)
 
     def _truncate_tail(self, end_offset: int) -> None:
@@ -490,6 +496,7 @@ class Raft:
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
+        self.handover.cancel()
         if self.leader is not None and self.leader_id != leader_id:
             self.leader.step_down()
         if leader_id != NO_LEADER:
@@ -547,6 +554,7 @@ class Raft:
 
         As in Kafka, the former leader reports itself as the leader for a while.
         """
+        self.handover.cancel()
         leader = self.leader
         if leader is not None:
             leader.step_down()
@@ -558,7 +566,12 @@ class Raft:
         self.on_change()
 
     def elect_next(self, member: Member, former_leader_id: int) -> None:
-        """Make the leader step down, and elect the next voter.
+        """Make the leader step down, and hold an election at once."""
+        self.vacate()
+        self.hold_election(member, former_leader_id)
+
+    def hold_election(self, member: Member, former_leader_id: int, preferred_id: int | None = None) -> None:
+        """Elect the next voter of a quorum without a leader, or ``preferred_id`` if that voter can win.
 
         The search goes through the voter set of ``member``, and starts after ``former_leader_id``.
 
@@ -566,7 +579,6 @@ class Raft:
         sole voter leads again. Without a majority there is no leader. Remote voters that form a majority hold their own
         election.
         """
-        self.vacate()
         # The voters are read only after the leader has dropped its unacknowledged records, which may change them.
         voter_ids = member.voter_ids
         candidates = self._list_candidates(voter_ids, after_id=former_leader_id)
@@ -580,6 +592,8 @@ class Raft:
 
         # Running voters come before simulated ones, and the former leader comes last.
         elected_id = min(candidates, key=lambda voter_id: (voter_id == former_leader_id, voter_id not in self._members))
+        if preferred_id in candidates:
+            elected_id = preferred_id
         if elected_id in self._members:
             self._members[elected_id].start_election()
         else:

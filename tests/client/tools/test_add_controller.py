@@ -7,6 +7,7 @@ from pathlib import Path
 
 import pytest
 
+from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockCluster, MockController
@@ -30,12 +31,18 @@ def _write_controller_files(directory: Path, node_id: int, listener: str, direct
     )
 
 
+def _find_observer_directory(cluster: MockCluster) -> uuid.UUID:
+    with AdminClient(bootstrap_controllers=cluster.nodes[3000].bootstrap) as admin:
+        quorum = admin.describe_metadata_quorum()
+    return next(replica.directory_id for replica in (*quorum.voters, *quorum.observers) if replica.replica_id == 3001)
+
+
 @pytest.fixture
 def cluster_with_observer(make_mock_cluster: MakeMockCluster, tmp_path: Path) -> MockCluster:
     """A cluster in which 3001 is an observer, whose files are in ``tmp_path``."""
     cluster = make_mock_cluster(nodes=THREE_NODES, voters="3000,3002")
     listener = f"CONTROLLER://{cluster.nodes[3001].bootstrap}"
-    _write_controller_files(tmp_path, node_id=3001, listener=listener, directory_id=DIRECTORY_ID_A)
+    _write_controller_files(tmp_path, node_id=3001, listener=listener, directory_id=_find_observer_directory(cluster))
     return cluster
 
 
@@ -45,7 +52,8 @@ def _add_controller(mock: MockController | MockCluster, files: Path, *options: s
 
 def _describe_observer(cluster: MockCluster) -> str:
     address = cluster.nodes[3001].bootstrap
-    return f"controller 3001 with directory id {uuid_to_text(DIRECTORY_ID_A)} and endpoints: CONTROLLER://{address}"
+    directory_id = uuid_to_text(_find_observer_directory(cluster))
+    return f"controller 3001 with directory id {directory_id} and endpoints: CONTROLLER://{address}"
 
 
 def test_dry_run_adds_no_voter(cluster_with_observer: MockCluster, tmp_path: Path) -> None:

@@ -207,6 +207,20 @@ def test_removal_is_not_sent_while_the_quorum_has_no_leader(make_mock_cluster, t
     assert list_changes(cluster) == []
 
 
+def test_removal_that_follows_that_of_the_leader_waits_for_the_next_leader(make_mock_cluster):
+    cluster = make_mock_cluster(
+        nodes=f"{THREE_NODES},3003=4.4/vanilla",
+        killed=[3003],
+        leaderless_ms=600,
+        controller_quorum_fetch_timeout_ms=100,
+    )
+    assert remove(cluster, 3000).code == 0
+    code, _, err = remove(cluster, 3003, "--unregister")
+    assert code == 0, err
+    assert 3003 not in cluster.registrations
+    assert [voter.voter_id for voter in find_last_voters(cluster).voters] == [3001, 3002]
+
+
 def test_removal_goes_on_with_a_warning_if_the_quorum_cannot_be_read(make_mock_cluster):
     cluster = make_mock_cluster(
         nodes=THREE_NODES, fault="DescribeQuorum error=CLUSTER_AUTHORIZATION_FAILED times=always"

@@ -217,6 +217,23 @@ async def test_leader_that_removes_itself_from_two_voters_waits_for_the_other(au
         assert quorum.raft.leader_id == 2
 
 
+@pytest.mark.parametrize("start_order", [(1, 2), (2, 1)])
+async def test_stop_of_a_leader_with_its_uncommitted_removal_ends_a_quorum_of_two(autojump_clock, start_order):
+    """Node 1 is no voter by its own log, and denies its vote to node 2, whose log is shorter."""
+    async with running_voters() as quorum:
+        await remove_voter(quorum[1], 3)
+        await quorum.kill(2)
+        assert await remove_voter(quorum[1], 1) == ErrorCode.REQUEST_TIMED_OUT
+        await quorum.stop(1)
+        for node_id in start_order:
+            await quorum.start(node_id)
+        await trio.sleep(SETTLING_S)
+
+        assert quorum.raft.leader_id == NO_LEADER
+        for node_id in start_order:
+            assert (await describe_cluster(quorum[node_id])).error_code == ErrorCode.UNSUPPORTED_VERSION
+
+
 async def test_added_voter_can_restore_the_majority(autojump_clock):
     async with running_voters() as quorum:
         directory_id = get_directory_id(quorum[1], 2)

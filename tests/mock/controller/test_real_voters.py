@@ -191,18 +191,6 @@ async def test_simulated_voters_acknowledge_at_once() -> None:
         await assert_write_succeeds(peer, controller_id=2)
 
 
-async def test_simulated_voter_can_replace_a_real_voter() -> None:
-    """It has the same id but another directory. Like any voter that never fetches, it acknowledges at once."""
-    async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
-        await add_real_voter(peer)
-        nursery.start_soon(remove_voter, peer, NEW_VOTER)
-        await trio.testing.wait_all_tasks_blocked()
-        assert list_voter_ids(peer) == [LEADER_ID]
-        with trio.fail_after(1):
-            assert await add_voter(peer, voter_directory_id=OTHER_DIRECTORY) == ErrorCode.NONE
-            await assert_write_succeeds(peer, controller_id=1)
-
-
 async def test_removal_of_the_leader_is_committed_by_the_remaining_real_voter() -> None:
     async with running_controller(dial=build_probe()) as peer, trio.open_nursery() as nursery:
         end_offset = await add_real_voter(peer)

@@ -81,7 +81,7 @@ def test_a_node_in_the_wrong_state_is_named(calls, message):
 
 async def test_a_stop_does_not_wait_for_a_held_request(make_mock_cluster, mock_clock):
     """The clock stands still, so any wait would hang."""
-    cluster = await make_mock_cluster(nodes=THREE_NODES)
+    cluster = await make_mock_cluster(nodes=THREE_NODES, leaderless_ms=0)
     cluster.fault("ApiVersions", hold=True)
     async with await trio.open_tcp_stream(*cluster.cluster.addresses()[1]) as stream:
         await stream.send_all(SchemaSet.bundled().encode_request(ApiVersionsRequest(), 0))

@@ -19,25 +19,28 @@ from kafkaproto.messages import ApiVersionsResponse, VotersRecord
 from kafkaproto.messages.add_raft_voter_request import Listener
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.committer import HeldCommitter
+from tests.mock.controller.fetching import catch_up, fetch
 from tests.mock.controller.quorums import (
     NEW_VOTER,
     NEW_VOTER_ADDRESS,
     NEW_VOTER_DIRECTORY,
     add_voter,
     build_probe,
+    describe_quorum,
     list_voter_ids,
     remove_voter,
+    running_quorum,
     update_voter,
 )
 from tests.mock.handlers.voter_changes import DYNAMIC_QUORUM, OTHER, SELF, BackgroundRequests
-from tests.support.mocks.controller_harness import running_controller
+from tests.support.mocks.controller_harness import build_controller_registration, running_controller
 
 ZERO_UUID = uuid.UUID(int=0)
 
 
 async def test_add_commits_one_control_record_with_all_voters() -> None:
     async with running_controller(DYNAMIC_QUORUM, dial=build_probe(lowest=0, highest=1)) as peer:
-        offset_before = peer.controller.log.end_offset
+        offset_before = await catch_up(peer)
 
         assert await add_voter(peer) == ErrorCode.NONE
 
@@ -56,6 +59,34 @@ async def test_add_commits_one_control_record_with_all_voters() -> None:
         assert new_voter.voter_directory_id == NEW_VOTER_DIRECTORY
         assert (endpoint.host, endpoint.port) == NEW_VOTER_ADDRESS
         assert new_voter.kraft_version_feature.max_supported_version == 1
+
+
+async def test_remote_observer_is_added_only_after_it_has_reached_the_end_of_the_log_once() -> None:
+    async with running_controller(DYNAMIC_QUORUM, dial=build_probe()) as peer:
+        assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
+        await fetch(peer, epoch=1, offset=3, last_epoch=1)
+        assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
+
+        await catch_up(peer)
+        await peer.reply(build_controller_registration(NEW_VOTER))
+        assert await add_voter(peer, voter_id=NEW_VOTER + 1) == ErrorCode.REQUEST_TIMED_OUT
+        assert await add_voter(peer, voter_directory_id=uuid.UUID(int=7)) == ErrorCode.REQUEST_TIMED_OUT
+        assert await add_voter(peer) == ErrorCode.NONE
+
+
+async def test_local_observer_is_added_only_by_its_own_ids_and_while_it_does_not_lag() -> None:
+    async with running_quorum("1=4.4,2=4.4", voters="1") as quorum:
+        leader = quorum[1]
+        partition, _ = await describe_quorum(leader)
+        directory_id = partition.observers[0].replica_directory_id
+        assert await add_voter(leader, voter_id=2) == ErrorCode.REQUEST_TIMED_OUT
+        assert await add_voter(leader, voter_id=3, voter_directory_id=directory_id) == ErrorCode.REQUEST_TIMED_OUT
+
+        quorum.raft.start_lagging(2, now_ms=0)
+        assert await add_voter(leader, voter_id=2, voter_directory_id=directory_id) == ErrorCode.REQUEST_TIMED_OUT
+        quorum.raft.stop_lagging(2)
+        assert await add_voter(leader, voter_id=2, voter_directory_id=directory_id) == ErrorCode.NONE
+        assert list_voter_ids(leader) == [1, 2]
 
 
 async def test_add_uses_the_last_of_listener_names_that_differ_only_in_case() -> None:
@@ -120,7 +151,7 @@ async def test_add_of_silent_voter_blocks_only_voter_changes_until_it_times_out(
 
     async with running_controller(DYNAMIC_QUORUM, dial=dial) as peer, trio.open_nursery() as nursery:
         requests = BackgroundRequests(nursery)
-        await requests.start(add_voter, peer, timeout_ms=500)
+        await requests.start(add_voter, peer)
 
         assert await peer.list_controller_ids() == [SELF, OTHER]
         assert await add_voter(peer) == ErrorCode.REQUEST_TIMED_OUT
@@ -128,15 +159,15 @@ async def test_add_of_silent_voter_blocks_only_voter_changes_until_it_times_out(
         assert (await update_voter(peer, OTHER)).error_code == ErrorCode.REQUEST_TIMED_OUT
         assert requests.error_codes == []
 
-        await trio.sleep(1)
+        await trio.sleep(3)
 
         assert requests.error_codes == [ErrorCode.REQUEST_TIMED_OUT]
         assert await remove_voter(peer, OTHER) == ErrorCode.NONE
 
 
-@pytest.mark.parametrize(("timeout_ms", "expected_seconds"), [(500, 0.5), (60_000, 2.0)])
-async def test_add_waits_for_request_timeout_but_at_most_two_seconds(
-    timeout_ms: int, expected_seconds: float, autojump_clock: trio.testing.MockClock
+@pytest.mark.parametrize("timeout_ms", [-5, 0, 500, 60_000])
+async def test_add_waits_two_seconds_whatever_timeout_it_names(
+    timeout_ms: int, autojump_clock: trio.testing.MockClock
 ) -> None:
     dialled: list[tuple[str, int, float]] = []
 
@@ -149,8 +180,8 @@ async def test_add_waits_for_request_timeout_but_at_most_two_seconds(
 
         assert await add_voter(peer, timeout_ms=timeout_ms) == ErrorCode.REQUEST_TIMED_OUT
 
-        assert dialled == [(*NEW_VOTER_ADDRESS, expected_seconds)]
-        assert trio.current_time() - start_time == pytest.approx(expected_seconds)
+        assert dialled == [(*NEW_VOTER_ADDRESS, 2)]
+        assert trio.current_time() - start_time == pytest.approx(2)
 
 
 async def test_exception_while_contacting_new_voter_fails_only_that_request(caplog: pytest.LogCaptureFixture) -> None:
@@ -178,6 +209,7 @@ async def test_add_without_ack_when_committed_responds_before_the_commit() -> No
         trio.open_nursery() as nursery,
     ):
         requests = BackgroundRequests(nursery)
+        await catch_up(peer)
         committer.hold()
 
         await requests.start(add_voter, peer, ack_when_committed=False)
@@ -197,6 +229,7 @@ async def test_uncommitted_addition_prevents_decommissioning_until_its_commit_fa
         trio.open_nursery() as nursery,
     ):
         requests = BackgroundRequests(nursery)
+        await catch_up(peer)
 
         committer.hold()
         await requests.start(add_voter, peer)
