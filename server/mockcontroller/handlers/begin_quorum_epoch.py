@@ -12,6 +12,7 @@ Errors of the partition:
 
 * FENCED_LEADER_EPOCH (74) for an older epoch.
 * INVALID_REQUEST (42) if another node is the leader of that epoch, or if the epoch is close to the int32 maximum.
+* INVALID_VOTER_KEY (125) for another voter id or directory id than this node's. The node still follows the leader.
 
 After a successful request, this node reports the new leader, at the endpoint that matches this node's listener name.
 """
@@ -23,7 +24,7 @@ from kafkaproto.messages.begin_quorum_epoch_request import PartitionData as Anno
 from kafkaproto.messages.begin_quorum_epoch_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, respond_as_voter
+from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, check_recipient, respond_as_voter
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
@@ -54,7 +55,8 @@ def begin_quorum_epoch(node: NodeState, context: RequestContext) -> ControllerRe
             node.raft.adopt_leader(LeaderAndEpoch(announcement.leader_epoch, leader_id, address))
         if leader_id != node.leader_id:
             return PartitionData(error_code=int(ErrorCode.INVALID_REQUEST))
-        return PartitionData(error_code=int(ErrorCode.NONE))
+        code = check_recipient(node, request.voter_id, announcement.voter_directory_id) or ErrorCode.NONE
+        return PartitionData(error_code=int(code))
 
     return respond_as_voter(node, context, BeginQuorumEpochResponse, follow_leader)
 

@@ -9,10 +9,11 @@ Errors of the whole request:
 * INVALID_REQUEST (42) for anything but partition 0 of __cluster_metadata.
 
 The partition gets FENCED_LEADER_EPOCH (74) for an older epoch, and INVALID_REQUEST (42) for an epoch that is close to
-the int32 maximum.
+the int32 maximum. After that, it gets INVALID_VOTER_KEY (125) if it names another voter id or directory id than this
+node's.
 
-A newer epoch ends the leadership of this node. In an epoch that has had no leader, the vote goes to the first
-candidate whose log is at least as recent as this node's. A pre-vote changes nothing.
+A newer epoch ends the leadership of this node, even with error 125. In an epoch that has had no leader, the vote goes
+to the first candidate whose log is at least as recent as this node's. A pre-vote changes nothing.
 
 Unlike a real node, the mock denies its vote to a candidate that would need the mock for a majority. The mock never
 fetches, so such a leader could commit nothing.
@@ -21,11 +22,11 @@ fetches, so such a leader could commit nothing.
 from __future__ import annotations
 
 from kafkaproto.kraft.metadata.quorum import ReplicaKey
-from kafkaproto.messages import VoteResponse
+from kafkaproto.messages import VoteRequest, VoteResponse
 from kafkaproto.messages.vote_request import PartitionData as Candidate
 from kafkaproto.messages.vote_response import PartitionData
 from kafkaproto.protocol.api_keys import ApiKey
-from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, respond_as_voter
+from mockcontroller.decisions.quorum.raft_responses import check_new_epoch, check_recipient, respond_as_voter
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import decides_itself
@@ -36,17 +37,23 @@ from mockcontroller.state.raft import NO_LEADER, LeaderAndEpoch
 @decides_itself(ApiKey.VOTE)
 def vote(node: NodeState, context: RequestContext) -> ControllerResult:
     """Grant or deny this node's vote to a candidate."""
+    request = context.request.body
+    assert isinstance(request, VoteRequest)
 
     def respond_to_candidate(candidate: Candidate) -> PartitionData:
         node.raft.record_voter_contact(candidate.replica_id, candidate.replica_directory_id, node.live_voters())
         code = check_new_epoch(node, candidate.replica_epoch)
         if code is not None:
             return PartitionData(error_code=int(code))
+        if not candidate.pre_vote:
+            # The node enters the candidate's epoch, which has no leader yet.
+            node.raft.adopt_leader(LeaderAndEpoch(candidate.replica_epoch))
+
+        code = check_recipient(node, request.voter_id, candidate.voter_directory_id)
+        if code is not None:
+            return PartitionData(error_code=int(code))
         if candidate.pre_vote:
             return PartitionData(vote_granted=_is_electable(node, candidate))
-
-        # The node enters the candidate's epoch, which has no leader yet.
-        node.raft.adopt_leader(LeaderAndEpoch(candidate.replica_epoch))
         if not _is_electable(node, candidate):
             return PartitionData(vote_granted=False)
         is_granted = node.raft.vote(ReplicaKey(candidate.replica_id, candidate.replica_directory_id))

@@ -5,6 +5,7 @@ This covers N3 in docs/dev/requirements.md.
 
 from __future__ import annotations
 
+import uuid
 from typing import NamedTuple
 
 import pytest
@@ -15,9 +16,11 @@ from kafkaproto.messages import (
     EndQuorumEpochResponse,
     VoteResponse,
 )
+from kafkaproto.messages.base import ZERO_UUID
 from kafkaproto.messages.begin_quorum_epoch_request import LeaderEndpoint
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.state.raft import NO_LEADER
+from tests.mock.controller.quorums import get_directory_id
 from tests.mock.handlers.election_requests import (
     LOCAL_VOTER_ID,
     SECOND_VOTER_ID,
@@ -109,6 +112,34 @@ async def test_leader_denies_votes_in_its_own_and_earlier_epochs(pre_vote: bool)
         assert in_own_epoch == DENIED_BY_LEADER
         assert in_earlier_epoch == DENIED_BY_LEADER._replace(error_code=ErrorCode.FENCED_LEADER_EPOCH)
         assert peer.controller.state.is_active
+
+
+@pytest.mark.parametrize("build_request", [build_vote, build_begin_epoch], ids=["vote", "begin"])
+@pytest.mark.parametrize(
+    ("voter_id", "directory", "epoch", "error_code"),
+    [
+        (LOCAL_VOTER_ID, "own", 5, ErrorCode.NONE),
+        (LOCAL_VOTER_ID, "zero", 5, ErrorCode.NONE),
+        (-1, "other", 5, ErrorCode.NONE),
+        (LOCAL_VOTER_ID, "other", 5, ErrorCode.INVALID_VOTER_KEY),
+        (THIRD_VOTER_ID, "own", 5, ErrorCode.INVALID_VOTER_KEY),
+        (THIRD_VOTER_ID, "zero", 5, ErrorCode.INVALID_VOTER_KEY),
+        (THIRD_VOTER_ID, "other", FIRST_EPOCH - 1, ErrorCode.FENCED_LEADER_EPOCH),
+    ],
+)
+async def test_recipient_is_checked_after_the_epoch_has_taken_effect(
+    build_request, voter_id: int, directory: str, epoch: int, error_code: int
+) -> None:
+    async with running_controller(THREE_VOTERS) as peer:
+        directory_ids = {"own": get_directory_id(peer, LOCAL_VOTER_ID), "zero": ZERO_UUID, "other": uuid.UUID(int=7)}
+        request = build_request(SECOND_VOTER_ID, epoch)
+        request.voter_id = voter_id
+        request.topics[0].partitions[0].voter_directory_id = directory_ids[directory]
+
+        reply = await peer.reply(request, version=1)
+
+    (partition,) = reply.body.topics[0].partitions
+    assert (partition.error_code, partition.leader_epoch) == (error_code, max(epoch, FIRST_EPOCH))
 
 
 async def test_only_first_candidate_of_an_epoch_gets_the_vote() -> None:

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import uuid
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol, TypeVar
 
 from kafkaproto.common.constants import METADATA_TOPIC, METADATA_TOPIC_ID
-from kafkaproto.messages.base import Message
+from kafkaproto.messages.base import ZERO_UUID, Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
@@ -86,6 +87,18 @@ def check_new_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
     if epoch > LAST_EPOCH_FROM_ELSEWHERE:
         return ErrorCode.INVALID_REQUEST
     return None
+
+
+def check_recipient(node: NodeState, voter_id: int, directory_id: uuid.UUID) -> ErrorCode | None:
+    """Return an error if the request is meant for another voter.
+
+    A negative id matches any node, whatever the directory id is, and the zero directory id matches any directory.
+    """
+    if voter_id < 0:
+        return None
+    if voter_id == node.node_id and directory_id in (ZERO_UUID, node.raft.directory_id(node.node_id, node.random)):
+        return None
+    return ErrorCode.INVALID_VOTER_KEY
 
 
 def check_epoch(node: NodeState, epoch: int) -> ErrorCode | None:
