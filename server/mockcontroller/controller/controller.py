@@ -127,6 +127,10 @@ class Controller:
         self._combined_nodes: CombinedNodes | None = None
         self._queue.on_commit(self._watch_brokers)
         self._watch_brokers()
+        if config.values["controller_quorum_auto_join_enable"] and config.is_controller:
+            from mockcontroller.controller.auto_join import AutoJoin
+
+            AutoJoin(self._state, self._queue)
         self._dispatcher: RequestDispatcher | None = None
 
     @property

@@ -7,7 +7,6 @@ CONTROLLER_PROPERTIES = (
     "controller.performance.always.log.threshold.ms",
     "controller.performance.sample.period.ms",
     "controller.quorum.append.linger.ms",
-    "controller.quorum.auto.join.enable",
     "controller.quorum.election.backoff.max.ms",
     "controller.quota.window.num",
     "controller.quota.window.size.seconds",

@@ -23,10 +23,10 @@ LIMIT_PROPERTIES = {
     "max.connections": "max_connections",
     "connections.max.idle.ms": "idle_timeout_ms",
 }
+REPORTED_OPTIONS = (*CONTROLLER_SETTINGS, "controller_quorum_auto_join_enable")
+"""The options that a controller describes as its static configs."""
 _TIMERS = [option for option in CONTROLLER_SETTINGS if option.endswith(("_ms", "_seconds"))]
-APPLIED_OPTIONS = _index_by_property(
-    option for option in (*CONTROLLER_SETTINGS, "broker_rack") if option not in _TIMERS
-)
+APPLIED_OPTIONS = _index_by_property(option for option in (*REPORTED_OPTIONS, "broker_rack") if option not in _TIMERS)
 """The option that each of these properties sets."""
 
 REQUIRED_OPTIONS = {

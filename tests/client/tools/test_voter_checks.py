@@ -76,6 +76,16 @@ def test_running_voter_with_auto_join_is_kept(cluster, through, options):
     assert 'First stop it, once "kafka-upgrade ok-to-stop --node-id 3" passes' in error
 
 
+def test_voter_that_was_started_with_the_property_is_kept(make_mock_cluster):
+    cluster = make_mock_cluster(nodes="1=4.4,2=4.4,3=4.4", override=f"{AUTO_JOIN}=true")
+    assert f"it is running with {AUTO_JOIN}=true" in expect_rejection(cluster, remove(cluster, 3))
+
+
+def test_voter_of_a_release_that_ignores_the_property_is_removed(make_mock_cluster):
+    cluster = make_mock_cluster(nodes="1=4.1,2=4.1,3=4.1", override=f"{AUTO_JOIN}=true")
+    assert expect_removal(remove(cluster, 3)) == ""
+
+
 def test_voter_with_auto_join_is_removed_after_its_stop(cluster):
     configure(cluster, 3, {AUTO_JOIN: "true"})
     expect_rejection(cluster, remove(cluster, 3))

@@ -35,7 +35,11 @@ def test_new_topic_gets_the_partitions_of_the_option_the_override_or_the_file(wr
 
 
 def test_properties_set_the_options_of_every_node(write, caplog):
-    values = dict.fromkeys(APPLIED_OPTIONS.values(), 2) | {"auto_leader_rebalance_enable": False, "broker_rack": "East"}
+    values = dict.fromkeys(APPLIED_OPTIONS.values(), 2) | {
+        "auto_leader_rebalance_enable": False,
+        "controller_quorum_auto_join_enable": True,
+        "broker_rack": "East",
+    }
     config = write(*(f"{option.replace('_', '.')}={value} " for option, value in values.items()))
     first, second = Plan.of({"config": config, "nodes": iter(["1=4.4", "2=4.4/broker-rack=west"])}).nodes
     assert values.items() <= first.values.items()

@@ -7,7 +7,8 @@ from collections.abc import Iterable, Mapping
 from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaproto.protocol.addresses import Address
-from mockcontroller.options.table import CONTROLLER_SETTINGS, default_of
+from mockcontroller.options.property_names import REPORTED_OPTIONS
+from mockcontroller.options.table import default_of
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import UNKNOWN_ADDRESS
 
@@ -15,7 +16,7 @@ from mockcontroller.state.raft import UNKNOWN_ADDRESS
 def list_controller_settings(node: NodeState) -> dict[str, str]:
     """Return the options that differ from their defaults under Kafka's config names, and the node's properties."""
     values = node.config.values
-    changed_names = (name for name in CONTROLLER_SETTINGS if values[name] != default_of(name))
+    changed_names = (name for name in REPORTED_OPTIONS if values[name] != default_of(name))
     from_options = {name.replace("_", "."): str(values[name]).lower() for name in changed_names}
     return from_options | dict(node.config.configs.properties)
 

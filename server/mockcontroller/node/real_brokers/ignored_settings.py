@@ -31,6 +31,7 @@ _log = logging.getLogger("mockcontroller.options")
 _CONTROLLER_PROPERTIES_WITH_OPTIONS = (
     "auto.leader.rebalance.enable",
     "broker.session.timeout.ms",
+    "controller.quorum.auto.join.enable",
     "leader.imbalance.check.interval.seconds",
     "unclean.leader.election.interval.ms",
 )
