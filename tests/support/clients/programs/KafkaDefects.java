@@ -64,6 +64,7 @@ public class KafkaDefects {
         cases.put("empty-topic-name", KafkaDefects::describeEmptyName);
         cases.put("missing-snapshot", KafkaDefects::fetchMissingSnapshot);
         cases.put("leader-change", KafkaDefects::unregisterAfterLeaderChange);
+        cases.put("no-leader", KafkaDefects::describeQuorumAfterElection);
         if (arguments.length != 1 || !cases.containsKey(arguments[0])) {
             System.err.println("expected one of: " + String.join(", ", cases.keySet()));
             System.exit(2);
@@ -289,6 +290,31 @@ public class KafkaDefects {
         }
     }
 
+    private static String describeQuorumAfterElection() throws Exception {
+        List<Node> nodes = List.of(new Node(1), new Node(2));
+        for (Node node : nodes) {
+            node.formatWithVoters(nodes);
+            node.launch();
+        }
+        Node leader = findLeader(nodes);
+        retry(() -> leader.requireRegistrations(nodes.size()));
+        Node follower = nodes.get(leader == nodes.get(0) ? 1 : 0);
+        // The election lasts for as long as the follower is paused, so the client cannot miss it.
+        follower.signal("STOP");
+        retry(leader::requireNoLeader);
+        Map<String, Object> settings = Map.of("bootstrap.controllers", HOST + ":" + leader.controllerPort);
+        var options = new DescribeMetadataQuorumOptions().timeoutMs(RESPONSE_TIMEOUT_MS);
+        try (Admin admin = Admin.create(settings)) {
+            Thread.sleep(SETTLE_MS);
+            follower.signal("CONT");
+            findLeader(nodes);
+            String first = describeResult(admin.describeMetadataQuorum(options).quorumInfo());
+            try (Admin newAdmin = Admin.create(settings)) {
+                return first + "; a new client: " + describeResult(newAdmin.describeMetadataQuorum(options).quorumInfo());
+            }
+        }
+    }
+
     private static Node findLeader(List<Node> nodes) throws Exception {
         var candidates = new ArrayList<>(nodes);
         return retry(() -> {
@@ -298,7 +324,7 @@ public class KafkaDefects {
         });
     }
 
-    private static String describeResult(KafkaFuture<Void> result) throws InterruptedException {
+    private static String describeResult(KafkaFuture<?> result) throws InterruptedException {
         try {
             result.get();
             return Errors.NONE.name();
@@ -514,6 +540,14 @@ public class KafkaDefects {
             var request = new DescribeClusterRequestData().setEndpointType(EndpointType.CONTROLLER.id());
             if (((DescribeClusterResponseData) require(controllerPort, 1, request)).brokers().size() < count) {
                 throw new IOException("expected " + count + " registered controllers");
+            }
+            return null;
+        }
+
+        Void requireNoLeader() throws IOException {
+            var request = new DescribeClusterRequestData().setEndpointType(EndpointType.CONTROLLER.id());
+            if (((DescribeClusterResponseData) require(controllerPort, 1, request)).controllerId() != -1) {
+                throw new IOException("expected no leader");
             }
             return null;
         }
