@@ -7,6 +7,7 @@ cluster. So no image, log or snapshot of a rehearsal contains such an address.
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Protocol, runtime_checkable
 
 LEFT_OUT_HOST = "copied-cluster.invalid"
@@ -15,6 +16,14 @@ LEFT_OUT_PORT = 1
 
 _ADVERTISED_LISTENERS = "advertised.listeners"
 _LISTENER_ADDRESS = re.compile(r"(?<=://)[^,]*")
+
+MoveAddress = Callable[[str, int], tuple[str, int]]
+"""Returns the host and port that take the place of these."""
+
+
+def leave_address_out(_host: str, _port: int) -> tuple[str, int]:
+    """Return the placeholder for any address."""
+    return LEFT_OUT_HOST, LEFT_OUT_PORT
 
 
 def redact_config(name: str, value: str) -> str:

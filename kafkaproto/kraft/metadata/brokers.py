@@ -14,7 +14,7 @@ from collections.abc import Callable, ItemsView, Iterator, Mapping, ValuesView
 from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
-from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, redact_config
+from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, MoveAddress, leave_address_out, redact_config
 from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
@@ -253,10 +253,14 @@ class Brokers(ImageSection, Mapping[int, BrokerRegistration]):
 
     def leave_addresses_out(self) -> None:
         """Redact the brokers' addresses: see ``address_redaction``."""
-        for broker in self._by_id.values():
-            endpoints = tuple(endpoint.without_address() for endpoint in broker.endpoints)
-            self._by_id[broker.broker_id] = broker._replace(endpoints=endpoints)
+        self.move_addresses(leave_address_out)
         self.edit_static_configs(redact_config)
+
+    def move_addresses(self, move: MoveAddress) -> None:
+        """Replace the address of each broker's endpoints."""
+        for broker in self._by_id.values():
+            endpoints = tuple(endpoint.moved(move) for endpoint in broker.endpoints)
+            self._by_id[broker.broker_id] = broker._replace(endpoints=endpoints)
 
     def edit_static_configs(self, edit: Callable[[str, str], str | None]) -> None:
         """Replace each reported value by the result of ``edit``, which gets the name and the value."""

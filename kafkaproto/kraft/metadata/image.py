@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, get_type_hints
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.kraft.metadata.acls import Acls
-from kafkaproto.kraft.metadata.address_redaction import HoldsAddresses
+from kafkaproto.kraft.metadata.address_redaction import HoldsAddresses, MoveAddress
 from kafkaproto.kraft.metadata.brokers import Brokers
 from kafkaproto.kraft.metadata.configs import Configs, Resource
 from kafkaproto.kraft.metadata.features import FinalizedFeatures
@@ -181,6 +181,13 @@ class Image:
             section = getattr(self, name)
             if isinstance(section, HoldsAddresses):
                 section.leave_addresses_out()
+
+    def moved(self, move: MoveAddress) -> Image:
+        """Return a clone in which the voters and the registered nodes have other addresses."""
+        image = self.clone()
+        for section in (image.quorum, image.registrations, image.brokers):
+            section.move_addresses(move)
+        return image
 
     def remove_topic(self, record: RemoveTopicRecord) -> str | None:
         """Remove the topic with its partitions and configs, and return any conflict."""

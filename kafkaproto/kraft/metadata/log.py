@@ -174,6 +174,10 @@ class InMemoryLog:
             forked_log._add(batch)
         return forked_log
 
+    def replace_batches(self, replace: Callable[[Batch], Batch]) -> None:
+        """Replace each batch of a log that no node has read yet. The offsets and epochs must stay."""
+        self._batches = list(map(replace, self._batches))
+
     def keep_vote(self, epoch: int, voter_id: int, directory_id: uuid.UUID) -> None:
         """Persist the node's vote. An in-memory log does nothing; a log on disk may raise ``OSError``."""
 

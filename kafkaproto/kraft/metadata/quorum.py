@@ -9,7 +9,7 @@ import uuid
 from collections.abc import Collection, Iterator
 from typing import ClassVar, NamedTuple
 
-from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
+from kafkaproto.kraft.metadata.address_redaction import MoveAddress, leave_address_out
 from kafkaproto.kraft.metadata.section import PlainSection
 from kafkaproto.messages import KRaftVersionRecord, LeaderChangeMessage, VotersRecord
 from kafkaproto.messages.base import ZERO_UUID
@@ -93,11 +93,15 @@ class QuorumState(PlainSection):
 
     def leave_addresses_out(self) -> None:
         """Redact the voters' addresses: see ``address_redaction``."""
-        redacted_voters = []
+        self.move_addresses(leave_address_out)
+
+    def move_addresses(self, move: MoveAddress) -> None:
+        """Replace the address of each voter's endpoints."""
+        moved_voters = []
         for voter in self.recorded_voters:
-            endpoints = tuple((name, LEFT_OUT_HOST, LEFT_OUT_PORT) for name, _host, _port in voter.endpoints)
-            redacted_voters.append(voter._replace(endpoints=endpoints))
-        self.recorded_voters = tuple(redacted_voters)
+            endpoints = tuple((name, *move(host, port)) for name, host, port in voter.endpoints)
+            moved_voters.append(voter._replace(endpoints=endpoints))
+        self.recorded_voters = tuple(moved_voters)
 
     def records(self, metadata_version: int) -> Iterator[KRaftVersionRecord | VotersRecord]:
         """Yield the control records at the start of a snapshot. There are none at kraft.version 0."""

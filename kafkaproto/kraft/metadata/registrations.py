@@ -10,7 +10,7 @@ import uuid
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
-from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, LEFT_OUT_PORT
+from kafkaproto.kraft.metadata.address_redaction import MoveAddress, leave_address_out
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.messages.register_controller_record import ControllerEndpoint, ControllerFeature
@@ -31,9 +31,10 @@ class Endpoint(NamedTuple):
     port: int
     security_protocol: int = 0
 
-    def without_address(self) -> Endpoint:
-        """Return this endpoint with its host and port redacted."""
-        return self._replace(host=LEFT_OUT_HOST, port=LEFT_OUT_PORT)
+    def moved(self, move: MoveAddress) -> Endpoint:
+        """Return this endpoint at another address."""
+        host, port = move(self.host, self.port)
+        return self._replace(host=host, port=port)
 
 
 class FeatureRange(NamedTuple):
@@ -141,8 +142,12 @@ class Registrations(ImageSection, Mapping[int, ControllerRegistration]):
 
     def leave_addresses_out(self) -> None:
         """Redact the controllers' addresses: see ``address_redaction``."""
+        self.move_addresses(leave_address_out)
+
+    def move_addresses(self, move: MoveAddress) -> None:
+        """Replace the address of each controller's endpoints."""
         for registration in self._by_id.values():
-            endpoints = tuple(endpoint.without_address() for endpoint in registration.endpoints)
+            endpoints = tuple(endpoint.moved(move) for endpoint in registration.endpoints)
             self._by_id[registration.controller_id] = registration._replace(endpoints=endpoints)
 
     def clone(self) -> Registrations:

@@ -9,8 +9,7 @@ is left, except with ``--real-brokers``.
 
 A killed mock leaves its registration in the log. The next mock recognizes it by the incarnation id, and removes it.
 
-A *copied* registration comes from another cluster's metadata, and has no address. A *fork* is a mock cluster that
-starts with the state of another one, on new ports. With ``background_changes`` off, its start must not move any leader.
+A *copied* registration comes from another cluster's metadata, and has no address.
 """
 
 from __future__ import annotations
@@ -67,8 +66,7 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
 
     # A killed node is not unregistered: it is fenced when its session expires, like any broker.
     stopped_ids = mock_ids - broker_state.endpoints.keys() - node.raft.dead
-    # Without background changes these are nodes of a fork that have yet to start, and they keep their partitions.
-    if stopped_ids and node.raft.background_changes:
+    if stopped_ids:
         broker_id = min(stopped_ids)
         return [data_batch(node, *handle_broker_fenced(node, broker_id), _build_unregistration(node, broker_id))]
 
@@ -124,9 +122,7 @@ def _register_or_unfence(node: NodeState, broker_id: int, endpoints: tuple[Endpo
         yield _build_registration_record(node, broker_id, endpoints)
     elif node.is_own(broker):
         if _is_outdated(node, broker, endpoints):
-            # A fork has new ports. Without background changes, registering those ports must not move the leaders.
-            if node.raft.background_changes:
-                yield from handle_broker_fenced(node, broker_id)
+            yield from handle_broker_fenced(node, broker_id)
             yield _build_registration_record(node, broker_id, endpoints)
         elif broker.fenced:
             # The broker stays fenced until it has all its replicas, so that the next call continues here.

@@ -36,7 +36,7 @@ from mockcontroller.controller.leadership import Leadership
 from mockcontroller.controller.partition_elections import create_periodic_elections
 from mockcontroller.controller.promise import Promise
 from mockcontroller.controller.self_registration import SelfRegistration
-from mockcontroller.options.node import NodeConfig
+from mockcontroller.options.node import AUTO_JOIN, NodeConfig
 from mockcontroller.state.node import ApiVersionsProbe, NodeState, RequestSender
 from mockcontroller.state.raft import NO_LEADER, Raft
 
@@ -96,6 +96,8 @@ class Controller:
     ) -> None:
         cluster_id = config.cluster_id or uuids.uuid_to_text(uuids.random_uuid(random))
         incarnation_id = uuids.random_uuid(random)
+        if raft is not None:
+            incarnation_id = raft.resuming.get(config.node_id, incarnation_id)
         if authorizer is None:
             authorizer = _create_authorizer(config)
         self._state = NodeState(
@@ -127,7 +129,7 @@ class Controller:
         self._combined_nodes: CombinedNodes | None = None
         self._queue.on_commit(self._watch_brokers)
         self._watch_brokers()
-        if config.values["controller_quorum_auto_join_enable"] and config.is_controller:
+        if config.values[AUTO_JOIN]:
             from mockcontroller.controller.auto_join import AutoJoin
 
             AutoJoin(self._state, self._queue)

@@ -242,7 +242,13 @@ class Leadership:
         # The voters of a static quorum are known without the log.
         if not node.config.dynamic and not node.configured_voters:
             node.configured_voters = build_initial_voters(node)
-        if node.raft.leader is None or node.leads:
+        is_resuming = node.raft.resuming.pop(self.node_id, None) is not None
+        if is_resuming and node.raft.leader_id != NO_LEADER:
+            if node.leads:
+                self._activate()
+                self.review_majority()
+            promise.set_result(None)
+        elif node.raft.leader is None or node.leads:
             self._stand_for_election(promise)
         else:
             promise.set_result(None)
@@ -437,8 +443,8 @@ class Leadership:
                 self._pipeline.append(batches)
 
         # Topics with replicas wait for the brokers; see `create_replicated_topics`.
-        unreplicated_topics = (topic for topic in node.config.configs.topics if topic.replicas is None)
-        self._create_topics(unreplicated_topics, node.epoch)
+        topics = () if node.raft.has_initial_topics else node.config.configs.topics
+        self._create_topics((topic for topic in topics if topic.replicas is None), node.epoch)
 
     def _create_topics(self, remaining: Iterator[InitialTopic], epoch: int) -> None:
         """Write the missing ``--topic`` topics, a limited batch at a time, and then report this node as active."""
@@ -461,10 +467,14 @@ class Leadership:
             self._pipeline.append([topic_batch(node, topics)])
 
         if partition_count < _PARTITIONS_PER_BATCH:
-            self._pipeline.commit(self._notify_election_waiters)
+            self._pipeline.commit(self._complete_activation)
         else:
             create_next_batch = partial(self._create_topics, remaining, epoch)
             self._pipeline.commit(lambda: self._queue.put(create_next_batch))
+
+    def _complete_activation(self) -> None:
+        self._state.raft.has_initial_topics = True
+        self._notify_election_waiters()
 
     def _notify_election_waiters(self) -> None:
         waiters = self._election_waiters

@@ -55,12 +55,16 @@ class SelfRegistration:
         """Return whether the node can register, and the committed image lacks this incarnation's registration."""
         if not self._endpoints or not self._is_registration_supported:
             return False
-        node = self._state
-        if node.committed.end_offset <= self._registration_offset:
+        if self._state.committed.end_offset <= self._registration_offset:
             # This follower has yet to read the registration that it wrote.
             return False
+        return not self._is_registered
+
+    @property
+    def _is_registered(self) -> bool:
+        node = self._state
         registration = node.committed.registrations.get(node.node_id)
-        return registration is None or registration.incarnation_id != node.incarnation_id
+        return registration is not None and registration.incarnation_id == node.incarnation_id
 
     async def _register_after_delay(self) -> None:
         await trio.sleep(REGISTRATION_DELAY_S)
@@ -75,7 +79,7 @@ class SelfRegistration:
         while True:
             await self._queue.submit(self._leadership.find_leader)
             is_bootstrapped = node.committed.features.metadata_version is not None
-            if is_bootstrapped and not self._is_registration_supported:
+            if self._is_registered or (is_bootstrapped and not self._is_registration_supported):
                 return
             leader = node.raft.committing_leader
             if leader is None or not node.can_reach_leader(node.node_id):

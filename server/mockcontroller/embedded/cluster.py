@@ -205,9 +205,11 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncBrokerControl):
     async def fork(self, nursery: trio.Nursery, *, new_cluster_id: bool = False) -> AsyncMockCluster:
         """Start another cluster with the same nodes and the same committed state, in that nursery.
 
-        The two are independent. The copy has the same cluster id unless ``new_cluster_id`` is set.
+        The copy has the same leaders, epochs and log, apart from the addresses of its nodes. Nodes that are down or
+        paused are down there. The two are independent. They have the same cluster id unless ``new_cluster_id`` is
+        set.
         """
-        forked = AsyncMockCluster(self._cluster.fork(new_cluster_id=new_cluster_id))
+        forked = AsyncMockCluster(await self._cluster.fork(new_cluster_id=new_cluster_id))
         await forked.start_in(nursery)
         return forked
 
@@ -252,7 +254,8 @@ class MockCluster(Nodes[MockController], _SyncBrokerControl):
         """Start an independent copy, which stops with this cluster. See `AsyncMockCluster.fork`."""
 
         async def fork() -> MockCluster:
-            forked = MockCluster(self._cluster.fork(new_cluster_id=new_cluster_id), self._token, self._nursery)
+            plan = await self._cluster.fork(new_cluster_id=new_cluster_id)
+            forked = MockCluster(plan, self._token, self._nursery)
             await forked.start_in(self._nursery)
             return forked
 

@@ -16,7 +16,8 @@ The leader then sends ApiVersions to the new voter, which can lead to further er
 9. REQUEST_TIMED_OUT (7) if the new voter does not respond within 2 s. As in Kafka, TimeoutMs is ignored.
 10. INVALID_REQUEST (42) if the new voter does not support the finalized kraft.version.
 11. REQUEST_TIMED_OUT (7) unless an observer with this id and this directory id has caught up with the leader.
-12. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the fetch timeout. The
+12. INVALID_REQUEST (42) for a mock node with only the broker role, which on Kafka would exit as a voter.
+13. REQUEST_TIMED_OUT (7) if no majority of the enlarged voter set acknowledges the change within the fetch timeout. The
     change stays in the log.
 
 A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
@@ -109,6 +110,9 @@ def _add_voter(
             f"no observer with the id {request.voter_id} and the directory id "
             f"{uuid_to_text(request.voter_directory_id)} has caught up with the leader",
         )
+
+    if request.voter_id in node.raft.members and request.voter_id in node.raft.broker_state.broker_only_ids:
+        return _reject(ErrorCode.INVALID_REQUEST, f"node {request.voter_id} has only the broker role")
 
     endpoints = changes.endpoints(request.listeners)
     voter = Voter(request.voter_id, request.voter_directory_id, endpoints, kraft_versions=(lowest, highest))

@@ -19,7 +19,6 @@ from mockcontroller.node.cluster_nodes import ClusterNodes
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - the API reference has both here
 from mockcontroller.node.node_life import Action
 from mockcontroller.node.ports import close_listeners, listen_for_each
-from mockcontroller.options.listener_config import ListenerConfig
 
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
@@ -174,30 +173,15 @@ class Cluster(ClusterNodes):
             finally:
                 await close_listeners(open_listeners.values())
 
-    def fork(self, *, new_cluster_id: bool = False) -> Plan:
+    async def fork(self, *, new_cluster_id: bool = False) -> Plan:
         """Return the plan of another cluster with the same nodes and committed state, at any free ports.
 
-        The same node leads. Nodes that are down or paused here are killed there.
+        Nodes that are down or paused here are killed there.
         """
-        if self.plan.real_brokers is not None:
-            raise ClusterStateError("a cluster with real brokers cannot be forked; start a new one")
-        if self.raft.members.keys() <= self.raft.dead:
-            raise ClusterStateError("a cluster whose nodes are all down or paused cannot be forked")
-        if new_cluster_id:
-            cluster_id = uuid_to_text(random_uuid(self._random))
-        else:
-            cluster_id = self.cluster_id
-        nodes = [node._replace(cluster_id=cluster_id) for node in self.plan.nodes]
-        # The first node of a plan leads.
-        nodes.sort(key=lambda node: node.node_id != self.active_id)
-        return self.plan._replace(
-            nodes=tuple(nodes),
-            listeners=tuple(map(ListenerConfig.anywhere, self.plan.listeners)),
-            store=None,
-            beginning=self.raft.fork(self.state.committed.clone()),
-            faults=(),
-            killed=(),
-        )
+        from mockcontroller.node.fork import plan_fork
+
+        async with self._membership_lock:
+            return plan_fork(self, uuid_to_text(random_uuid(self._random)) if new_cluster_id else self.cluster_id)
 
     def _get_cluster_faults(self) -> ClusterFaults:
         if self._faults is None:
@@ -262,6 +246,10 @@ class Cluster(ClusterNodes):
 
         Each node takes its listeners out of ``open_listeners``, so the caller must close only those that remain.
         """
+        if self.plan.beginning is not None:
+            from mockcontroller.node.fork import move_to_listeners
+
+            move_to_listeners(self.raft, self.plan.beginning, self.listeners)
         killed_ids = frozenset(self.raft.dead)
         for node_id, (first_listener, *_) in self.listeners.items():
             if first_listener.kind == "controller":

@@ -58,8 +58,8 @@ class ClusterNodes:
         self._files = contextlib.ExitStack()
         self._running = RunningNodes(plan, on_request=on_request, on_hold=self.changes.notify)
         self._lives = {node.node_id: NodeLife(node.node_id) for node in plan.nodes}
-        self._turns_of_new_nodes = trio.Lock()
-        """Keeps `add` from extending ``_lives`` while an action has the turns of all nodes."""
+        self._membership_lock = trio.Lock()
+        """Keeps `add` and a fork waiting while an action has the turns of all nodes."""
         self._holds_commits = False
         self._real_brokers: RealBrokers | None = None
         self._node_nursery: trio.Nursery | None = None
@@ -243,7 +243,7 @@ class ClusterNodes:
 
         config = configure_node(self.plan, entry, self._leader_state)
         node_id = config.node_id
-        async with self._turns_of_new_nodes:
+        async with self._membership_lock:
             self._lives.setdefault(node_id, NodeLife(node_id))
         async with self._turn(node_id, Action.ADD) as life:
             check_can_join(self.plan, config, self._leader_state)
@@ -312,8 +312,7 @@ class ClusterNodes:
             local_ids = {node.node_id for node in plan.nodes}
             self.raft.dead |= voter_ids - local_ids
         self._quorum_wait = QuorumWait(self.raft, self._running, self.changes, self._stopping)
-        # A fork starts in a later epoch than its original did, so it does not repeat the ids that it has inherited.
-        seed = None if plan.seed is None else f"{plan.seed}/cluster"
+        seed = None if plan.seed is None else f"{plan.id_seed}/cluster"
         self._random = Random(derive_seed(seed, self.raft))
 
     @contextlib.asynccontextmanager
@@ -328,7 +327,7 @@ class ClusterNodes:
     @contextlib.asynccontextmanager
     async def _turns_of_all(self) -> AsyncIterator[None]:
         """Take the turns of all nodes. Every caller takes them in the same order, so no two wait for each other."""
-        async with self._turns_of_new_nodes, contextlib.AsyncExitStack() as turns:
+        async with self._membership_lock, contextlib.AsyncExitStack() as turns:
             for life in self._lives.values():
                 await turns.enter_async_context(life.turn())
             yield

@@ -36,6 +36,7 @@ def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str 
                 option = APPLIED_OPTIONS[name]
                 value = get_or_default(plan.options, option) if text is None else parse_property(name, text)
                 config = config._replace(values={**config.values, option: value})
+                config.check_auto_join()
             elif name in APPLIED_CONFIGS:
                 config = _change_config(config, name, text, plan)
             else:

@@ -55,6 +55,16 @@ class OwnListeners(NamedTuple):
     security: Security
 
 
+class Beginning(NamedTuple):
+    """The quorum that a fork begins with."""
+
+    raft: Raft
+    listeners: Mapping[int, Sequence[ListenerConfig]]
+    """The listeners that its nodes had in the original, by id."""
+    depth: int
+    """The number of forks that lead to this one, itself included."""
+
+
 class Plan(NamedTuple):
     """The validated options of a mock."""
 
@@ -84,7 +94,7 @@ class Plan(NamedTuple):
     """
     store: Store | None = None
     """The stored or copied log. It holds files and a lock, so a caller that does not start the plan must close it."""
-    beginning: Raft | None = None
+    beginning: Beginning | None = None
     """The state that a fork begins with."""
     security: Security = OPEN_TO_ALL
     faults: tuple[Mapping[str, Any], ...] = ()
@@ -103,6 +113,13 @@ class Plan(NamedTuple):
         if brokers is None or not brokers.proxies:
             return ()
         return brokers.node_ids
+
+    @property
+    def id_seed(self) -> str | None:
+        """The seed of the ids. With that of its original, a fork would draw the ids again that it has inherited."""
+        if self.seed is None:
+            return None
+        return str(self.seed) if self.beginning is None else f"{self.seed}/fork {self.beginning.depth}"
 
     @property
     def default_roles(self) -> Roles:
@@ -200,11 +217,11 @@ class Plan(NamedTuple):
         """Return the initial quorum. Each call returns a new one, unless the log is on disk."""
         if self.store is not None and self.store.disk_log is not None:
             return self.store.raft
-        initial_quorum = self.beginning if self.store is None else self.store.raft
-        if initial_quorum is None:
+        source = self.store or self.beginning
+        if source is None:
             # The first election increases the epoch to ``first_epoch``.
             return Raft(epoch=self.first_epoch - 1, first_epoch=self.first_epoch)
-        return initial_quorum.fork()
+        return source.raft.fork()
 
     @classmethod
     def of(cls, options: Mapping[str, Any]) -> Plan:

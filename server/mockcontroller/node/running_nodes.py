@@ -78,7 +78,7 @@ class RunningNodes:
         self._start_count += 1
 
         endpoints = tuple(endpoint_of(listener.config) for listener in listeners if listener.config.kind == "broker")
-        if endpoints:
+        if endpoints and config.node_id not in raft.resuming:
             rack = config.values["broker_rack"]
             offset = raft.log.end_offset
             raft.broker_state.add(config.node_id, endpoints, rack=rack, release=config.facts, offset=offset)
@@ -100,7 +100,7 @@ class RunningNodes:
         seed = None
         if self._plan.seed is not None:
             # Each start has its own random values, which are the same in each run with this seed.
-            seed = f"{self._plan.seed}/{self._start_count}"
+            seed = f"{self._plan.id_seed}/{self._start_count}"
         on_request = None
         if self._on_request is not None:
             on_request = partial(self._on_request, config.node_id)

@@ -16,7 +16,7 @@ from typing import Any
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
-from mockcontroller.options.node import NODES_MAX, NodeConfig, Roles, StaleRegistration, parse_roles
+from mockcontroller.options.node import AUTO_JOIN, NODES_MAX, NodeConfig, Roles, StaleRegistration, parse_roles
 from mockcontroller.options.table import OPTIONS, Option, Scope, default_of, get_or_default
 
 _EXPECTED_FORM = "expected ID=RELEASE[/patched|vanilla][/SETTING=VALUE]..., for example 3000=4.2/patched"
@@ -48,7 +48,7 @@ def node_configs(
     ``OptionError`` with a one-line message.
     """
     entries = _parse_entries(nodes)
-    controller_ids = [entry.node_id for entry in entries if entry.roles is None or "controller" in entry.roles]
+    controller_ids = [entry.node_id for entry in entries if entry.is_controller]
     if not controller_ids:
         raise OptionError("--nodes: at least one node must have the controller role")
     stale_registrations = StaleRegistration.parse_all(register)
@@ -89,8 +89,7 @@ def added_node_config(text: str, options: Mapping[str, Any], *, quorum: str, vot
     """
     entry = _NodeEntry.parse(text)
     voter_ids = list(map(str, voters))
-    is_controller = entry.roles is None or "controller" in entry.roles
-    if quorum == "static" and is_controller and entry.node_id not in voter_ids:
+    if quorum == "static" and entry.is_controller and entry.node_id not in voter_ids:
         voter_ids.append(entry.node_id)
     shared = {
         name: value
@@ -158,6 +157,11 @@ class _NodeEntry:
             return None
         return parse_roles(self.settings["roles"].split("+"), f"node {self.node_id} of --nodes: roles")
 
+    @property
+    def is_controller(self) -> bool:
+        """Whether the node has the controller role, as each node has by default."""
+        return self.roles is None or "controller" in self.roles
+
     def build_config(
         self, quorum_options: Mapping[str, Any], shared_behaviour: str, shared_options: Mapping[str, Any]
     ) -> NodeConfig:
@@ -168,6 +172,9 @@ class _NodeEntry:
             # A vanilla node in a patched cluster would reject the options that are meant for the nodes beside it.
             if behaviour in ("patched", shared_behaviour) or not OPTIONS[name].of_patched:
                 options[name] = value
+        if not self.is_controller:
+            # The shared value is meant for the controllers.
+            options.pop(AUTO_JOIN, None)
         for name, text in self.settings.items():
             option = _NODE_SETTINGS[name]
             options[option.name] = _parse_setting_value(option, text)

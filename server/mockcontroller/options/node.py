@@ -40,6 +40,8 @@ REGISTRATIONS_MAX = 10_000
 STRING_MAX_BYTES = 32_767
 """The longest string that the protocol can carry."""
 
+AUTO_JOIN = "controller_quorum_auto_join_enable"
+
 Roles = frozenset[ListenerKind]
 """The values of ``process.roles``. A node has the listeners of these kinds."""
 CONTROLLER_ONLY: Roles = frozenset({"controller"})
@@ -146,6 +148,11 @@ class NodeConfig(NamedTuple):
     def with_default_roles(self, roles: Roles) -> NodeConfig:
         """Return the config with these roles, unless it has its own."""
         return self._replace(roles=roles) if self.values["roles"] is None else self
+
+    def check_auto_join(self) -> None:
+        """Raise `OptionError` if the node has auto-join although it is no controller, as Kafka does."""
+        if self.values[AUTO_JOIN] and not self.is_controller:
+            raise OptionError(f"node {self.node_id} has only the broker role, so it cannot have auto-join")
 
     def check_against_voters(self, voter_ids: Collection[int]) -> None:
         """Raise `OptionError` if the node is among these voters, although it is no controller."""
@@ -261,6 +268,7 @@ class NodeConfig(NamedTuple):
             values=values,
         )
         config.check_against_voters(config.voters)
+        config.check_auto_join()
         _check_unparsed_values(config)
         return config
 

@@ -70,9 +70,14 @@ class BrokerState:
         self.racks[node_id] = rack
         self.releases[node_id] = release
 
-    def fork(self, topic_ids: Container[uuid.UUID]) -> BrokerState:
-        """Return the state for a forked cluster: its directories, the offsets in these topics, no running broker."""
+    def fork(self, topic_ids: Container[uuid.UUID], down_ids: Container[int]) -> BrokerState:
+        """Return the state for a forked cluster, which has these topics, and in which these nodes do not run."""
         forked = BrokerState()
+        forked.endpoints = {node_id: each for node_id, each in self.endpoints.items() if node_id not in down_ids}
+        forked.broker_only_ids = set(self.broker_only_ids)
+        forked.racks = dict(self.racks)
+        forked.releases = dict(self.releases)
+        forked.start_offsets = dict(self.start_offsets)
         forked.directories = dict(self.directories)
         for group_id, offsets_by_topic in self.group_offsets.items():
             forked.group_offsets[group_id] = {

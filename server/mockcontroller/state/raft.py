@@ -32,6 +32,7 @@ from mockcontroller.state.broker_state import BrokerState
 from mockcontroller.state.handover import Handover
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.address_redaction import MoveAddress
     from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.kraft.metadata.quorum import ReplicaKey, Voter
     from kafkaproto.kraft.metadata.registrations import Endpoint
@@ -118,6 +119,10 @@ class Raft:
         """Local followers that fetch, but make no progress. They neither lead nor acknowledge."""
         self.background_changes = True
         """Whether periodic elections run, and brokers that never sent a heartbeat are fenced."""
+        self.has_initial_topics = False
+        """Whether the topics of ``--topic`` were created, so that a later leader does not restore a deleted one."""
+        self.resuming: dict[int, uuid.UUID] = {}
+        """The nodes that ran in the original of a fork, with their incarnation ids, until they have started here."""
         self._snapshots = snapshots
         self._replication: Replication | None = None
         self.commit_faults: set[object] = set()
@@ -144,6 +149,7 @@ class Raft:
         """Return an independent quorum that begins with the records that are committed here.
 
         ``image`` is the committed image; the default is the initial one. Remote voters become simulated in the fork.
+        An active or simulated leader goes on leading in its epoch.
         """
         image = image or self.image
         assert image is not None, "a quorum without an image cannot be forked"
@@ -164,10 +170,30 @@ class Raft:
             first_epoch=self.first_epoch,
             voted_for=self._voted_for,
         )
-        forked.broker_state = self.broker_state.fork(image.topics)
+        forked.broker_state = self.broker_state.fork(image.topics, self.dead)
         forked.dead |= self.dead
         forked.background_changes = self.background_changes
+        forked.has_initial_topics = self.has_initial_topics
+        forked.resuming = dict(self.resuming)
+        forked._lost_directories = set(self._lost_directories)
+        is_active = self.leader is not None and log.last_epoch == self.epoch
+        if self.has_responsive_leader and (is_active or self.is_simulated(self.leader_id)):
+            forked.leader_id = forked._last_leader_id = self.leader_id
         return forked
+
+    def move_addresses(self, move: MoveAddress) -> None:
+        """Replace the addresses of nodes throughout a fork that no node has joined yet."""
+        from kafkaproto.kraft.metadata.relocation import relocate_batch
+        from mockcontroller.replication.snapshots import InitialImage
+
+        assert self.image is not None, "a fork has an image"
+        self.image = self.image.moved(move)
+        self.log.replace_batches(lambda batch: relocate_batch(batch, move))
+        if isinstance(self._snapshots, InitialImage):
+            self._snapshots = self._snapshots._replace(image=self._snapshots.image.moved(move))
+        all_endpoints = self.broker_state.endpoints
+        for broker_id, endpoints in all_endpoints.items():
+            all_endpoints[broker_id] = tuple(endpoint.moved(move) for endpoint in endpoints)
 
     @property
     def members(self) -> Mapping[int, Member]:

@@ -36,7 +36,7 @@ def test_fork_starts_with_the_same_state_at_other_addresses(original: MockCluste
     assert list(fork.nodes) == [3001, 3002]
     assert fork.active_id == 3001
     assert read_leader_id(fork.active.bootstrap) == 3001
-    assert fork.records[: len(records)] == records
+    assert [record.NAME for record in fork.records] == [record.NAME for record in records]
     assert set(fork.registrations) == {3000, 3001, 3002, 9991}
 
 

@@ -11,6 +11,7 @@ import pytest
 
 from kafkaproto.client import Address, ClientConfig
 from kafkaproto.common.constants import SecurityProtocol
+from kafkaproto.kraft.metadata.address_redaction import leave_address_out
 from kafkaproto.kraft.metadata.registrations import Endpoint
 from kafkaupgrade import Unknown
 from kafkaupgrade.inspection.command_options import add_connection, choose_registered_addresses
@@ -44,7 +45,7 @@ def build_connection(*, level="4.1", controllers=CONTROLLERS, needed_files=(), *
         pytest.param([TLS, PLAINTEXT], ["plain"], id="matching-protocol"),
         pytest.param([TLS], ["tls"], id="only-another-protocol"),
         pytest.param([PLAINTEXT._replace(host="0.0.0.0"), PLAINTEXT], ["plain"], id="wildcard"),
-        pytest.param([PLAINTEXT.without_address()], [], id="redacted"),
+        pytest.param([PLAINTEXT.moved(leave_address_out)], [], id="redacted"),
     ],
 )
 def test_registered_address_is_dialable_and_preferably_has_the_protocol_of_the_client(endpoints, hosts):

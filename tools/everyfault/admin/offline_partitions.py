@@ -41,7 +41,7 @@ def list_offline_partitions(cluster: Cluster, requests: Iterable[ReceivedRequest
     """Return the topic and index of each partition that a fault took offline, among the topics of these requests."""
     dead_ids = cluster.raft.dead
     # Nodes that were dead before the client started are not the effect of a fault.
-    initially_dead_ids = set() if cluster.plan.beginning is None else cluster.plan.beginning.dead
+    initially_dead_ids = set() if cluster.plan.beginning is None else cluster.plan.beginning.raft.dead
     killed_ids = dead_ids - initially_dead_ids
     if not killed_ids:
         return []

@@ -107,16 +107,11 @@ async def _build_plan(options: Mapping[str, Any]) -> Plan:
         await wait_until_idle(cluster.cluster)
         # Whatever changes from here on is the client's doing.
         cluster.cluster.raft.background_changes = False
-        plan = cluster.cluster.fork()
+        plan = await cluster.cluster.fork()
         nursery.cancel_scope.cancel()
-    # Each new leader would create the topics of --topic again, after the client deleted them.
-    nodes = []
-    for node in plan.nodes:
-        configs = node.configs._replace(topics=())
-        nodes.append(node._replace(configs=configs))
     # Keep the ports of killed nodes reserved. The clusters run at the same time and share their id, so a client would
     # not notice that such a port now belongs to another cluster.
-    return plan._replace(nodes=tuple(nodes), holds_killed_ports=True)
+    return plan._replace(holds_killed_ports=True)
 
 
 async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan:
@@ -127,7 +122,7 @@ async def _run_setup(setup: ClientUnderTest, plan: Plan, seconds: float) -> Plan
         await wait_until_idle(cluster.cluster)
         check_success(await setup.run(cluster, seconds), "the setup")
         await wait_until_idle(cluster.cluster)
-        plan = cluster.cluster.fork()
+        plan = await cluster.cluster.fork()
         nursery.cancel_scope.cancel()
     return plan
 

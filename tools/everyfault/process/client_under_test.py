@@ -217,9 +217,10 @@ def _list_initial_directory_ids(plan: Plan) -> dict[int, str]:
 
     The current voters are not used, since the command may run again after it has removed a voter.
     """
-    if plan.beginning is None or plan.beginning.image is None:
+    image = None if plan.beginning is None else plan.beginning.raft.image
+    if image is None:
         return {}
-    return {voter.voter_id: uuid_to_text(voter.directory_id) for voter in plan.beginning.image.quorum.recorded_voters}
+    return {voter.voter_id: uuid_to_text(voter.directory_id) for voter in image.quorum.recorded_voters}
 
 
 async def _wait_until_disconnected(cluster: AsyncMockCluster) -> None:
