@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import random
 import re
+import uuid
 from collections.abc import AsyncIterator, Mapping
 from contextlib import asynccontextmanager
 from fnmatch import fnmatchcase
@@ -150,6 +151,20 @@ class _Peers:
             self._streams[name] = client_stream
         return self._streams[name]
 
+    async def start_new_voter(self, row: Row) -> None:
+        """Let the node that a recorded AddRaftVoter names follow the log, since its own fetches are not replayed."""
+        if row.get("api_key") != ApiKey.ADD_RAFT_VOTER or _is_crafted(_load_scenarios()[row["scenario"]]):
+            return
+        body = kafkaproto.decode_request(bytes.fromhex(row["hex"])).body
+        self._nursery.start_soon(self._follow_log, body.voter_id, body.voter_directory_id)
+        await trio.testing.wait_all_tasks_blocked()
+
+    async def _follow_log(self, replica_id: int, directory_id: uuid.UUID) -> None:
+        node = self._controller.state
+        while True:
+            node.raft.record_fetch(replica_id, directory_id, node.raft.log.end_offset, node.live_voters(), node.now_ms)
+            await trio.sleep(_TIMEOUT_S / 4)
+
     def translate_request(self, row: Row) -> bytes:
         """Return the recorded frame, with the mock's directory id if it names an initial voter."""
         frame = bytes.fromhex(row["hex"])
@@ -220,6 +235,7 @@ async def _send_requests(scenario: str, peers: _Peers) -> None:
     """Send a scenario's requests only for their effects on the cluster."""
     for request, _ in _list_exchanges(_load_scenarios()[scenario]):
         stream = peers.get_stream((scenario, request.get("conn")))
+        await peers.start_new_voter(request)
         await stream.send_all(peers.translate_request(request))
         await _receive_frame(stream)
 
@@ -229,6 +245,7 @@ async def _replay_and_compare(scenario: str, peers: _Peers) -> None:
     rows = _load_scenarios()[scenario]
     for request, expected in _list_exchanges(rows):
         stream = peers.get_stream((scenario, request.get("conn")))
+        await peers.start_new_voter(request)
         await stream.send_all(peers.translate_request(request))
         response = await _receive_frame(stream)
         if _is_crafted(rows):

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from kafkaproto.messages import VotersRecord
+from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
 from tests.support.real_kafka.nodes import RealController, random_uuid, wait_until
@@ -109,17 +110,18 @@ def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(s
 
 
 def test_mock_adds_a_real_controller_as_voter(
-    make_mock_controller: MakeMockController, make_real_controller: Callable[..., RealController]
+    make_mock_controller: MakeMockController, kafka_tools: GetKafkaTools
 ) -> None:
     """The mock connects to the real node, and records its kraft.version range, which is 0-1 in Kafka 4.4."""
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
     mock = make_mock_controller()
-    real = make_real_controller(NEWEST, node_id=3001)
-    config = str(real.folder / "server.properties")
-    result = run_our_quorum_tool("--bootstrap-controller", mock.bootstrap, "--command-config", config, "add-controller")
+    with JoiningNode(NEWEST, "controller", find_quorum(mock.bootstrap), node_id=3001) as real:
+        connection = ("--bootstrap-controller", mock.bootstrap, "--command-config", str(real.config_file))
+        result = run_our_quorum_tool(*connection, "add-controller")
     assert result.returncode == 0
     assert result.stderr == ""
-    record = mock.records[-1]
-    assert isinstance(record, VotersRecord)
+    record = next(record for record in reversed(mock.records) if isinstance(record, VotersRecord))
+    assert record.voters[-1].voter_id == 3001
     feature = record.voters[-1].kraft_version_feature
     assert feature.min_supported_version == 0
     assert feature.max_supported_version == 1
