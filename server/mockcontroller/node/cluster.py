@@ -283,7 +283,8 @@ class Cluster(ClusterNodes):
         """Stop the brokers first, while the controllers can still record that."""
         for node_id in list(self.raft.pauses):
             self._resume(self._lives[node_id])
-        self.raft.handover.finish()
+        if self.raft.is_handing_over:
+            self.raft.handover.finish()
         await self._stop_real_brokers()
         if self.raft.broker_state.endpoints:
             from mockcontroller.controller.combined_nodes import unregister_brokers

@@ -29,7 +29,6 @@ from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.messages.base import ZERO_UUID
 from mockcontroller.state.broker_state import BrokerState
-from mockcontroller.state.handover import Handover
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.address_redaction import MoveAddress
@@ -38,6 +37,7 @@ if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.registrations import Endpoint
     from mockcontroller.replication.replication import Replication
     from mockcontroller.replication.snapshots import InitialImage
+    from mockcontroller.state.handover import Handover
     from mockcontroller.state.member import Member
 
 NO_LEADER = -1
@@ -103,7 +103,7 @@ class Raft:
         self.leader_id = NO_LEADER
         self.has_resigned = False
         """Whether the leader has resigned, while all nodes still name it. It then writes nothing."""
-        self.handover = Handover(self)
+        self._handover: Handover | None = None
         self.high_watermark = high_watermark
         self.acknowledged_end = high_watermark
         """The end offset that the leader itself acknowledges. Nodes that fetch are sent no records beyond it."""
@@ -238,9 +238,19 @@ class Raft:
         return self.leader_id != NO_LEADER and self.leader_id not in self.pauses and not self.has_resigned
 
     @property
+    def handover(self) -> Handover:
+        """The means to begin a handover, or to finish one early."""
+        if self._handover is None:
+            # Imported only here, because most mocks keep their first leader.
+            from mockcontroller.state.handover import Handover
+
+            self._handover = Handover(self)
+        return self._handover
+
+    @property
     def is_handing_over(self) -> bool:
         """Whether a leader has stepped down, and the election of its successor is still to come."""
-        return self.handover.is_running
+        return self._handover is not None and self._handover.is_running
 
     @property
     def committing_leader(self) -> Member | None:
@@ -389,7 +399,8 @@ class Raft:
         self.remote_voter_ids.discard(node_id)
         if is_restart:
             member.forget_high_watermark()
-        self.handover.start_timer(member)
+        if self.is_handing_over:
+            self.handover.start_timer(member)
         member.follow(self.leader_id, self.epoch)
         member.advance(self.high_watermark)
         if is_restart:
@@ -405,7 +416,8 @@ class Raft:
             if self.leader is member:
                 self.vacate()
             del self._members[member.node_id]
-            self.handover.review()
+            if self.is_handing_over:
+                self.handover.review()
 
     def kill(self, node_id: int) -> None:
         """Remove a node as if it had crashed. If it was the leader, an election follows after the fetch timeout."""
@@ -522,7 +534,8 @@ class Raft:
 
     def begin_epoch(self, leader_id: int, epoch: int | None = None) -> None:
         """Begin an epoch, by default the next one, with this leader or with `NO_LEADER`."""
-        self.handover.cancel()
+        if self.is_handing_over:
+            self.handover.cancel()
         if self.leader is not None and self.leader_id != leader_id:
             self.leader.step_down()
         if leader_id != NO_LEADER:
@@ -580,7 +593,8 @@ class Raft:
 
         As in Kafka, the former leader reports itself as the leader for a while.
         """
-        self.handover.cancel()
+        if self.is_handing_over:
+            self.handover.cancel()
         leader = self.leader
         if leader is not None:
             leader.step_down()
