@@ -95,7 +95,7 @@ FORMS = (
         area="mock",
         summary="random histories of nodes, brokers and partitions, far more than in the tests",
         command=f"{_SEEDED} {_SERIAL} tests/mock/controller/test_random_histories.py"
-        " tests/mock/handlers/test_partition_histories.py",
+        " tests/mock/handlers/test_partition_histories.py tests/mock/node/test_concurrent_actions.py",
         defaults=_ROUNDS,
         duration="4 minutes on busy cores",
     ),

@@ -35,8 +35,9 @@ class _AsyncNodeControl(_AsyncHandle):
     async def stop(self, node_id: int) -> None:
         """Shut a node or a real broker down gracefully, as SIGTERM would. It stays registered.
 
-        The quorum's leader hands over to the next voter at once, and a broker's partitions get other leaders. This
-        returns once the node has ended. Requests that still wait get no response. A paused node is resumed first.
+        The quorum's leader hands over to the next voter, with no leader for ``leaderless_ms``, and a broker's
+        partitions get other leaders. This returns after that. Requests that still wait get no response. A paused node
+        is resumed first.
 
         A real broker that takes a minute longer than a session is killed, which raises TimeoutError. Raises ValueError
         if it crashes meanwhile, and on Windows, which has no controlled shutdown.

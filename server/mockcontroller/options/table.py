@@ -158,7 +158,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "broker_listen", "HOST:PORT",
             "address of a broker listener over the same state; for clients that cannot use a controller; with "
-            "--nodes each node has one",
+            "--nodes each node has one, unless its roles lack broker",
             scope=Scope.SERVER, otherwise="no such listener",
         ),
         Option(
@@ -296,7 +296,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "voters", "ID,...",
             "voter set at the start",
-            IDS, otherwise="the node itself, or all of --nodes",
+            IDS, otherwise="the node itself, or all controllers of --nodes",
         ),
         Option(
             "absent_voters", "up|down",
@@ -321,14 +321,15 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "controller_quorum_auto_join_enable", "",
-            "let a running controller add itself to the voters of a dynamic quorum, also after its removal",
+            "let a running controller add itself to the voters of a dynamic quorum, also after its removal; from "
+            "release 4.2 on",
             YES_OR_NO, default=False, otherwise="off", in_nodes=True,
         ),
         Option(
             "leaderless_ms", "N",
             "how long the quorum has no leader after its leader was stopped or removed from the voters; if given, it "
             "also applies to elect and resign",
-            NUMBER, otherwise="as on idle real nodes, and 0 for elect and resign", lowest=0,
+            NUMBER, otherwise="50, or less with a lower fetch timeout; 0 for elect and resign", lowest=0,
         ),
         Option(
             "controller_quorum_fetch_timeout_ms", "N",

@@ -20,6 +20,7 @@ from mockcontroller import running_cluster
 from mockcontroller.node.cluster import ClusterStateError
 from tests.support.codec.random_messages import ROUNDS
 from tests.support.mocks.control_port import control_port
+from tests.support.mocks.layouts import separate_roles
 from tests.support.mocks.requests import build_request
 from tests.support.seeding import SEED
 
@@ -32,12 +33,17 @@ CLIENT_TIMEOUT_S = 0.05
 HANG_TIMEOUT_S = 20
 """It is below the time after which the mock gives up on a quorum, so that no action may need that limit."""
 
-NODE_IDS = (1, 2, 3)
+VOTER_IDS = (1, 2, 3)
+OTHER_NODES = {4: "4={}/roles=controller", 11: "11={}/roles=broker"}
+"""The nodes that are added and deleted, for a release."""
+NODE_IDS = (*VOTER_IDS, *VOTER_IDS, *OTHER_NODES)
 TIMERS = {"controller_quorum_fetch_timeout_ms": 20, "broker_session_timeout_ms": 50}
 LAYOUTS = (
     {"nodes": "1=4.4,2=4.4,3=4.4"},
     {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0", "topic": "orders:3:3"},
     {"nodes": "1=3.9,2=3.9,3=3.9", "broker_listen": "127.0.0.1:0", "quorum": "static"},
+    {"nodes": separate_roles(), "topic": "orders:3:3", "leaderless_ms": 5},
+    {"nodes": separate_roles(), "controller_quorum_auto_join_enable": True},
 )
 NODE_ACTIONS = ("kill", "stop", "pause", "resume", "resume", "start", "start", "start", "elect")
 FAULTS = ({"kill": True}, {"kill": 2}, {"elect": True}, {"elect": 3}, {"commit": "hold"}, {"commit": "fail"})
@@ -50,15 +56,21 @@ class HandleDriver:
 
     def __init__(self, stack, options):
         self._cluster = stack.enter_context(running_cluster(**options))
+        self._facts = self._cluster.cluster.ready_facts
         self._faults = []
 
     def list_addresses(self):
-        facts = self._cluster.cluster.ready_facts
-        return _split_addresses(facts)
+        return _split_addresses(self._facts)
 
     def act(self, action, *arguments):
         with contextlib.suppress(ClusterStateError):
             getattr(self._cluster, action)(*arguments)
+
+    def add(self, entry):
+        self.act("add", entry)
+
+    def delete(self, node_id):
+        self.act("delete", node_id)
 
     def inject(self, parameters):
         self._faults.append(self._cluster.fault("AlterClientQuotas", optional=True, **parameters))
@@ -91,6 +103,12 @@ class ControlPortDriver:
         if action == "fork" and "id" in body:
             assert self._port.request("DELETE", f"/clusters/{body['id']}").status == 204
         self._request("GET", "/state")
+
+    def add(self, entry):
+        self._request("POST", "/nodes", {"node": entry})
+
+    def delete(self, node_id):
+        self._request("DELETE", f"/nodes/{node_id}")
 
     def inject(self, parameters):
         self._request("POST", "/faults", {"api": "AlterClientQuotas", "optional": True, **parameters})
@@ -136,7 +154,8 @@ def write_quota(address, user, timeout_s):
 class History:
     """One cluster, its actors and its clients."""
 
-    def __init__(self, driver, name):
+    def __init__(self, driver, name, release):
+        self._release = release
         self._driver = driver
         self._name = name
         self._user_numbers = itertools.count()
@@ -159,7 +178,7 @@ class History:
     def heal(self):
         """End all faults and outages, and check that the cluster takes a write again."""
         self._driver.remove_faults()
-        for action, node_id in itertools.product(("resume", "start", "elect"), NODE_IDS):
+        for action, node_id in itertools.product(("resume", "start", "elect"), (*OTHER_NODES, *VOTER_IDS)):
             self._driver.act(action, node_id)
         assert any(write_quota(address, "last", HANG_TIMEOUT_S) for address in self._driver.list_addresses())
 
@@ -167,11 +186,17 @@ class History:
         rng = random.Random(f"{self._name} {with_resets} {thread_name}")
         for _ in range(ACTIONS_PER_ACTOR // (4 if with_resets else 1)):
             draw = rng.random()
-            if with_resets and draw < 0.2:
+            if with_resets and rng.random() < 0.2:
                 self._driver.act("reset")
-            elif draw < 0.7:
+            elif draw < 0.08:
+                self._driver.add(rng.choice(list(OTHER_NODES.values())).format(self._release))
+            elif draw < 0.12:
+                node_id = rng.choice(list(OTHER_NODES))
+                self._driver.act("stop", node_id)
+                self._driver.delete(node_id)
+            elif draw < 0.75:
                 self._driver.act(rng.choice(NODE_ACTIONS), rng.choice(NODE_IDS))
-            elif draw < 0.8:
+            elif draw < 0.82:
                 self._driver.act(rng.choice(self._driver.cluster_actions))
             elif draw < 0.92:
                 self._driver.inject(rng.choice(FAULTS))
@@ -194,8 +219,9 @@ def test_concurrent_actions_end_and_lose_no_acknowledged_write(driver_type, capl
         name = f"KAFKAPROTO_SEED={SEED}, history {index}"
         print(name)
         with contextlib.ExitStack() as stack:
-            driver = driver_type(stack, {**LAYOUTS[index % len(LAYOUTS)], **TIMERS})
-            history = History(driver, name)
+            layout = LAYOUTS[index % len(LAYOUTS)]
+            driver = driver_type(stack, {**layout, **TIMERS})
+            history = History(driver, name, release="3.9" if "quorum" in layout else "4.4")
             history.run(with_resets=True)
             # A reset discards the writes before it.
             history.acknowledged.clear()
