@@ -305,8 +305,9 @@ class Leadership:
     # -- Internals
 
     def _catch_up(self) -> None:
-        """Let requests see the committed image, unless the leader is gone again."""
-        if self._state.raft.has_responsive_leader:
+        """Let requests see the committed image, unless the leader is gone again, or a broker cannot reach it."""
+        node = self._state
+        if node.raft.has_responsive_leader and (node.config.is_controller or node.can_reach_leader(self.node_id)):
             self._state.stale_image = None
             if self.first_contact is not None:
                 self.first_contact.set()

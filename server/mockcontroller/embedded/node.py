@@ -83,7 +83,7 @@ class MockNode(_Handle):
         These are the ``real_brokers``, or else the node's own broker listener. Raises LookupError without either.
         """
         addresses = self._cluster.list_bootstrap_servers(self.node_id)
-        if not addresses and self._node.config.values["roles"] is not None:
+        if not addresses and self._node.config.values["roles"] is not None and "broker" not in self.roles:
             raise LookupError(f"node {self.node_id} has only the controller role, so it has no broker listener")
         return bootstrap_server_of(addresses)
 

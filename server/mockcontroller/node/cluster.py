@@ -181,7 +181,8 @@ class Cluster(ClusterNodes):
         from mockcontroller.node.fork import plan_fork
 
         async with self._membership_lock:
-            return plan_fork(self, uuid_to_text(random_uuid(self._random)) if new_cluster_id else self.cluster_id)
+            cluster_id = uuid_to_text(random_uuid(self._random)) if new_cluster_id else self.cluster_id
+            return plan_fork(self, cluster_id, frozenset(self._ports.advertised))
 
     def _get_cluster_faults(self) -> ClusterFaults:
         if self._faults is None:

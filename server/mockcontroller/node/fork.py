@@ -12,15 +12,20 @@ from typing import TYPE_CHECKING
 from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.plan import Beginning
 from mockcontroller.options.listener_config import ListenerConfig
+from mockcontroller.state.raft import UNKNOWN_ADDRESS
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.addresses import Address
     from mockcontroller.node.cluster_nodes import ClusterNodes
     from mockcontroller.node.plan import Plan
     from mockcontroller.state.raft import Raft
 
 
-def plan_fork(cluster: ClusterNodes, cluster_id: str) -> Plan:
-    """Return the plan of a cluster with the same nodes and committed state. Raises `ClusterStateError`."""
+def plan_fork(cluster: ClusterNodes, cluster_id: str, addresses: frozenset[Address]) -> Plan:
+    """Return the plan of a cluster with the same nodes and committed state. Raises `ClusterStateError`.
+
+    ``addresses`` are all that the cluster's nodes have ever advertised.
+    """
     plan = cluster.plan
     if plan.real_brokers is not None:
         raise ClusterStateError("a cluster with real brokers cannot be forked; start a new one")
@@ -36,6 +41,7 @@ def plan_fork(cluster: ClusterNodes, cluster_id: str) -> Plan:
     nodes = [config._replace(cluster_id=cluster_id) for config in plan.nodes]
     # The leader starts first. One that has yet to become active is elected again that way.
     nodes.sort(key=lambda config: config.node_id != cluster.active_id)
+    depth = 1 if plan.beginning is None else plan.beginning.depth + 1
     return plan._replace(
         nodes=tuple(nodes),
         listeners=_on_any_ports(plan.listeners),
@@ -43,9 +49,7 @@ def plan_fork(cluster: ClusterNodes, cluster_id: str) -> Plan:
             node_id: own._replace(listeners=_on_any_ports(own.listeners)) for node_id, own in plan.own_listeners.items()
         },
         store=None,
-        beginning=Beginning(
-            raft, dict(cluster.listeners), depth=1 if plan.beginning is None else plan.beginning.depth + 1
-        ),
+        beginning=Beginning(raft, dict(cluster.listeners), addresses, depth),
         faults=(),
         killed=(),
     )
@@ -53,11 +57,11 @@ def plan_fork(cluster: ClusterNodes, cluster_id: str) -> Plan:
 
 def move_to_listeners(raft: Raft, beginning: Beginning, listeners: Mapping[int, Sequence[ListenerConfig]]) -> None:
     """Give a fork that has yet to start the addresses of its own listeners, in place of its original's."""
-    moves = {
-        tuple(former.advertised): listener.advertised
-        for node_id, former_listeners in beginning.listeners.items()
-        for former, listener in zip(former_listeners, listeners[node_id], strict=True)
-    }
+    # The address of a deleted node must not lead to the original, where that node may run again.
+    moves: dict[tuple[str, int], tuple[str, int]] = dict.fromkeys(beginning.addresses, UNKNOWN_ADDRESS)
+    for node_id, former_listeners in beginning.listeners.items():
+        for former, listener in zip(former_listeners, listeners[node_id], strict=True):
+            moves[former.advertised] = listener.advertised
     raft.move_addresses(lambda host, port: moves.get((host, port), (host, port)))
 
 

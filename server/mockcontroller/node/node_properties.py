@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from kafkaproto.common.command_options import OptionError
+from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.values import ConfigError
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.node import ids_of
@@ -20,6 +21,8 @@ if TYPE_CHECKING:
     from mockcontroller.options.node import NodeConfig
     from mockcontroller.state.node import NodeState
 
+_IDENTITY = ("node.id", "broker.id", "process.roles")
+
 
 def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str | None], state: NodeState) -> Plan:
     """Return the plan in which the node has this config and these changes. ``None`` removes the node's own value.
@@ -32,6 +35,8 @@ def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str 
             if name == VOTERS:
                 config = _change_voters(config, text, state)
                 check_voter_list(config, plan, state)
+            elif name in _IDENTITY:
+                _check_identity(config, name, text)
             elif name in APPLIED_OPTIONS:
                 option = APPLIED_OPTIONS[name]
                 value = get_or_default(plan.options, option) if text is None else parse_property(name, text)
@@ -60,6 +65,13 @@ def check_voter_list(config: NodeConfig, plan: Plan, state: NodeState) -> None:
     config.check_against_voters(config.static_voters)
 
 
+def _check_identity(config: NodeConfig, name: str, text: str | None) -> None:
+    """Raise `ConfigError` if the property gives the node another id or other roles than it has."""
+    own_values = config.roles if name == "process.roles" else {str(config.node_id)}
+    if text is not None and set(split_list(text)) != own_values:
+        raise ConfigError(name, f"node {config.node_id} cannot change it; delete the node, and add another")
+
+
 def _change_voters(config: NodeConfig, text: str | None, state: NodeState) -> NodeConfig:
     """Return the config with this list, which is the node's voter set unless the log has one."""
     voter_ids = ids_of(text or "", VOTERS)
@@ -86,7 +98,9 @@ def _change_listeners(plan: Plan, config: NodeConfig, changes: Mapping[str, str 
     options["override"] = [f"{name}={text}" for name, text in overrides.items()]
 
     if any(map(shapes_listeners, changes)):
-        plan = plan.with_own_listeners(config, properties, options)
+        from mockcontroller.node.own_listeners import build_own_listeners
+
+        plan = plan.with_node(config, build_own_listeners(plan, config, properties, options))
     new_names = [name for name in changes if name in properties]
     NodeSettings(options).warn_of_ignored(new_names, plan.listeners_of(config), subject="the property")
     return plan

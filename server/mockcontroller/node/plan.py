@@ -24,6 +24,7 @@ from mockcontroller.options.table import OF_ONE_NODE, check, get_or_default
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
+    from kafkaproto.protocol.addresses import Address
     from mockcontroller.faults.reach import FaultReach
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
     from mockcontroller.options.listener_config import ListenerConfig
@@ -61,6 +62,8 @@ class Beginning(NamedTuple):
     raft: Raft
     listeners: Mapping[int, Sequence[ListenerConfig]]
     """The listeners that its nodes had in the original, by id."""
+    addresses: frozenset[Address]
+    """All addresses that the original has advertised, also those of deleted nodes."""
     depth: int
     """The number of forks that lead to this one, itself included."""
 
@@ -171,24 +174,6 @@ class Plan(NamedTuple):
             nodes=tuple(node for node in self.nodes if node.node_id != node_id),
             own_listeners={owner_id: own for owner_id, own in self.own_listeners.items() if owner_id != node_id},
         )
-
-    def with_own_listeners(self, config: NodeConfig, properties: Mapping[str, str], options: Mapping[str, Any]) -> Plan:
-        """Return the plan in which a node has the listeners of these options. Raises ValueError if it cannot."""
-        listeners = listeners_of(options)
-        if listeners[0].name != config.listener_name:
-            raise OptionError(f"properties: the first controller listener must remain {config.listener_name}")
-        if config.is_broker and all(listener.kind != "broker" for listener in listeners):
-            listeners += (build_default_broker_listener(options, listeners),)
-        listeners = tuple(listener for listener in listeners if listener.kind in config.roles)
-
-        if self.security is OPEN_TO_ALL:
-            security = _build_security(options, listeners)
-        else:
-            # Clients must still trust the generated key.
-            security = self.security._replace(access=self.security.build_access(listeners))
-        if self.must_authenticate and not security.authenticates(listeners):
-            raise OptionError("properties: every listener must authenticate, since the log has SCRAM keys")
-        return self.with_node(config, OwnListeners(properties, listeners, security))
 
     def describe_fault_reach(self) -> FaultReach:
         """Describe which requests the faults of this mock can reach."""

@@ -13,7 +13,7 @@ import trio
 
 from kafkaproto.protocol.addresses import LOOPBACK_HOSTS, PORT_MAX, Address
 from mockcontroller.listener.server import OpenListener, open_listeners
-from mockcontroller.options.listener_config import ListenerConfig, ListenerKind, loopback_of
+from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
 _ANY_PORT = 0
 _PORTS_TRIED = 1000
@@ -36,8 +36,10 @@ class _Row:
         self.node_ids: list[int] = []
         self.listeners: list[OpenListener] = []
 
-    def get_listener(self, node_id: int) -> OpenListener:
-        return self.listeners[self.node_ids.index(node_id)]
+    def get_listener(self, node_id: int, config: ListenerConfig) -> OpenListener:
+        """Return a node's listener with its own config, whose security or advertised address may differ."""
+        listener = self.listeners[self.node_ids.index(node_id)]
+        return listener._replace(config=config._replace(listen=listener.config.listen))
 
 
 async def listen_for(node_ids: Sequence[int], configs: Iterable[ListenerConfig]) -> dict[int, tuple[OpenListener, ...]]:
@@ -54,10 +56,10 @@ async def listen_for_each(
     port. Where a port is 0, each node gets any free port. No node gets the address of a ``reserved`` listener, which
     the caller opens afterwards. Raises `ListenError` if a listener cannot be opened, after closing the others.
     """
-    rows: dict[tuple[str, ListenerKind], _Row] = {}
+    rows: dict[tuple[str, Address], _Row] = {}
     for node_id, configs in configs_by_node.items():
         for config in configs:
-            rows.setdefault((config.name, config.kind), _Row(config)).node_ids.append(node_id)
+            rows.setdefault((config.name, config.listen), _Row(config)).node_ids.append(node_id)
     reserved_rows = [_Row(config) for config in reserved]
     try:
         # The configured ports come first, since a search for a free port could take one of them.
@@ -73,7 +75,7 @@ async def listen_for_each(
     finally:
         await close_listeners(row.listeners for row in reserved_rows)
     return {
-        node_id: tuple(rows[config.name, config.kind].get_listener(node_id) for config in configs)
+        node_id: tuple(rows[config.name, config.listen].get_listener(node_id, config) for config in configs)
         for node_id, configs in configs_by_node.items()
     }
 
@@ -84,11 +86,14 @@ class NodePorts:
     def __init__(self) -> None:
         self._ports: dict[tuple[int, str, Address], int] = {}
         """The bound port by node id, listener name and configured address."""
+        self.advertised: set[Address] = set()
+        """Each address that a node has advertised."""
 
     def record(self, node_id: int, configs: Iterable[ListenerConfig], listeners: Iterable[OpenListener]) -> None:
         """Remember the ports that a node has got for these configs."""
         for config, listener in zip(configs, listeners, strict=True):
             self._ports[node_id, config.name, config.listen] = listener.config.listen.port
+            self.advertised.add(listener.config.advertised)
 
     async def listen(
         self, node_id: int, configs: Sequence[ListenerConfig], still_open: Iterable[OpenListener] = ()

@@ -129,7 +129,7 @@ class NodeSettings:
             address = advertised.get(name)
             if address is not None and not self._may_advertise(address, listen):
                 address = None
-            advertise = _choose_advertised_address(listen, address)
+            advertise = choose_advertised_address(listen, address)
             listener_kind = "controller" if name in self._controller_names else "broker"
             if listener_kind == kind:
                 listeners.append(ListenerAddresses(name, listen, advertise, said_by=(LISTENERS, ADVERTISED)))
@@ -360,7 +360,7 @@ class NodeSettings:
         _log.warning("%s; add %s", problem, shlex.join(missing_arguments))
 
 
-def _choose_advertised_address(listen: Address, advertise: Address | None) -> Address | None:
+def choose_advertised_address(listen: Address, advertise: Address | None) -> Address | None:
     """Return a listener's address to advertise, given the one in its settings. ``None`` means the bound address."""
     if advertise is None:
         if not is_wildcard(listen.host):

@@ -66,6 +66,14 @@ def test_fork_names_only_its_own_addresses_even_for_a_node_that_is_down(make_moc
     assert repr(original.records) == original_records
 
 
+def test_fork_does_not_name_the_address_of_a_deleted_node(make_mock_cluster):
+    original = make_mock_cluster(**COMBINED)
+    original_ports = list_ports(original)
+    original.stop(3)
+    original.delete(3)
+    assert original_ports.isdisjoint(map(int, re.findall(r"port=(\d+)", repr(original.fork().records))))
+
+
 def test_nodes_of_a_fork_can_fail_and_restart(make_mock_cluster):
     fork = make_mock_cluster(nodes=separate_roles(), topic="orders:3:3", broker_session_timeout_ms=20).fork()
     incarnation_id = fork.registrations[1].incarnation_id

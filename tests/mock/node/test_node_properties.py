@@ -1,10 +1,13 @@
 """Tests the restart of a mock node with other server properties."""
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
 from kafkaproto.client import ClientConfig
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.constants import ConfigResourceType
+from tests.support.adjacent_ports import reserve_adjacent_addresses
 from tests.support.mocks.control_port import control_port
 from tests.support.mocks.layouts import describe_quorum, separate_roles
 from tests.support.mocks.requests import send
@@ -160,9 +163,53 @@ def test_broker_registers_further_listeners_and_another_advertised_address(clust
     assert [f"{endpoint.host}:{endpoint.port}" for endpoint in endpoints] == [address, "broker.example:9094"]
 
 
+def test_each_broker_advertises_its_own_address_also_in_a_fork(cluster):
+    for node_id in (11, 12):
+        restart(cluster, node_id, {"advertised.listeners": f"PLAINTEXT://broker-{node_id}.example:9092"})
+    restart(cluster, 11, PLAIN_LISTENER)
+
+    for copy in (cluster, cluster.fork()):
+        brokers = send(copy.nodes[13].bootstrap_server, "Metadata", 12).brokers
+        assert [broker.host for broker in brokers] == ["broker-11.example", "broker-12.example", "127.0.0.1"]
+        assert [copy.cluster.listeners[node_id][0].protocol for node_id in (11, 12)] == ["SASL_PLAINTEXT", "PLAINTEXT"]
+
+
+@pytest.mark.parametrize(("node_id", "name"), [(2, "CONTROLLER"), (11, "PLAINTEXT")])
+def test_listener_keeps_the_address_that_it_binds(cluster, caplog, node_id, name):
+    addresses = (cluster.bootstrap, cluster.bootstrap_server)
+    restart(cluster, node_id, {"listeners": f"{name}://0.0.0.0:9090"})
+
+    assert (cluster.bootstrap, cluster.bootstrap_server) == addresses
+    assert cluster.cluster.listeners[node_id][0].listen.host == "127.0.0.1"
+    assert f"node {node_id} keeps the address of its listener {name}" in caplog.text
+
+
+def test_node_of_a_fork_takes_no_port_of_its_original(make_mock_cluster):
+    address, _ = reserve_adjacent_addresses()
+    original = make_mock_cluster(nodes=separate_roles(), broker_listen=address)
+    fork = original.fork()
+    original.stop(11)
+
+    restart(fork, 12, PLAIN_LISTENER)
+
+    assert address not in fork.bootstrap_server.split(",")
+    original.start(11)
+
+
+def test_broker_whose_static_list_lacks_the_leader_serves_no_client(static_cluster):
+    restart(static_cluster, 11, {VOTERS: "2,3"})
+    address = static_cluster.nodes[11].bootstrap_server
+    with ThreadPoolExecutor(1) as threads:
+        response = threads.submit(send, address, "Metadata", 12)
+        static_cluster.nodes[11].wait_for("Metadata")
+        assert static_cluster.cluster.nodes[11].controller.state.stale_image is not None
+        static_cluster.elect(2)
+        assert response.result().brokers
+
+
 def test_property_without_an_effect_gets_one_warning_without_its_value(cluster, caplog):
     restart(cluster, 11, {"log.retention.ms": 12345, "broker.session.timeout.ms": 12345, "broker.rack": "b"})
-    restart(cluster, 11, {"broker.rack": "c"})
+    restart(cluster, 11, {"node.id": 11, "process.roles": "broker"})
 
     warning = "ignoring the property {}: it has no effect on this mock".format
     assert [record.getMessage() for record in caplog.records if record.levelname == "WARNING"] == [
@@ -179,6 +226,9 @@ def test_property_without_an_effect_gets_one_warning_without_its_value(cluster, 
         (2, {VOTERS: "1,2,11"}, "node 11 has only the broker role"),
         (11, {VOTERS: "1,2,11"}, "node 11 has only the broker role"),
         (11, {"controller.quorum.auto.join.enable": True}, "cannot have auto-join"),
+        (2, {"process.roles": "broker"}, "process.roles.*delete the node"),
+        (2, {"node.id": 3}, "node.id.*delete the node"),
+        (11, {"advertised.listeners": "PLAINTEXT://0.0.0.0:9092"}, "clients can't connect"),
         (2, {VOTERS: "one,two"}, "invalid node id"),
         (2, {"broker.rack": "b", "num.partitions": "many"}, "properties: .*num.partitions"),
         (2, {"min.insync.replicas": 0}, "properties: .*min.insync.replicas"),
