@@ -13,7 +13,7 @@ from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
-from mockcontroller import MockController, running
+from mockcontroller import MockController, running, running_cluster
 from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.testing.plugin import GetKafkaTools
@@ -156,3 +156,15 @@ def test_real_voter_completes_a_missing_majority() -> None:
         with RealController(NEWEST, REAL_ID, "static", voters=voters, cluster_id=mock.cluster_id) as controller:
             assert describe_cluster(controller.host, controller.port).active_id == MOCK_ID
             assert REAL_ID in mock.registrations
+
+
+def test_stopped_mock_leader_gets_a_successor_with_the_vote_of_a_real_controller(kafka_tools):
+    kafka_tools(NEWEST)  # Skips the test if this release cannot run.
+    auto_join = {"controller.quorum.auto.join.enable": "true"}
+    with (
+        running_cluster(nodes="1=4.4,2=4.4,3=4.4") as cluster,
+        JoiningNode(NEWEST, "controller", find_quorum(cluster.bootstrap), REAL_ID, properties=auto_join),
+    ):
+        cluster.wait_for(lambda: len(get_voters_record(cluster).voters) == 4)
+        cluster.stop(1)
+        cluster.wait_for(lambda: cluster.active_id in (2, 3, REAL_ID))

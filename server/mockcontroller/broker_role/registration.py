@@ -61,7 +61,7 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
     if not real_ids and not broker_state.is_replaced:
         for broker_id, endpoints in broker_state.endpoints.items():
             records = list(_register_or_unfence(node, broker_id, endpoints))
-            if records and node.can_reach_leader(broker_id):
+            if records and broker_id not in broker_state.stopping_ids and node.can_reach_leader(broker_id):
                 return [data_batch(node, *records)]
 
     # A killed node is not unregistered: it is fenced when its session expires, like any broker.
@@ -79,7 +79,8 @@ def build_next_batch(node: NodeState) -> Sequence[PendingBatch]:
 def build_shutdown_batch(broker_id: int, node: NodeState) -> Sequence[PendingBatch]:
     """Return the batch of the controlled shutdown of a mock node's broker. The broker stays registered."""
     broker = node.pending.brokers.get(broker_id)
-    has_restarted = broker_id in node.raft.broker_state.endpoints
+    broker_state = node.raft.broker_state
+    has_restarted = broker_id in broker_state.endpoints and broker_id not in broker_state.stopping_ids
     if broker is None or broker.fenced or not node.is_own(broker) or has_restarted:
         return []
     # As in Kafka, a broker that leads no partition is only fenced.

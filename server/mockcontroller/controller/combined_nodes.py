@@ -72,7 +72,7 @@ class CombinedNodes:
             group_offsets.clear()
 
 
-async def fence_stopped_broker(raft: Raft, broker_id: int) -> None:
+async def fence_stopping_broker(raft: Raft, broker_id: int) -> None:
     """Fence the broker of a node that shuts down gracefully, so that its partitions move at once."""
     leader = raft.committing_leader
     if leader is not None:

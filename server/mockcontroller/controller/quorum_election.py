@@ -78,7 +78,8 @@ class QuorumElection:
                 # A voter is reachable again, and its vote may complete the majority.
                 backoff_rounds = rounds_waited = 0
 
-            if reported.leader_id not in (NO_LEADER, *raft.members):
+            # Remote voters go on naming a local leader that has ended, until their fetch timeout.
+            if reported.leader_id not in (NO_LEADER, *raft.members) and not raft.has_ended(reported.leader_id):
                 await self._queue.put_and_wait(partial(raft.adopt_leader, reported))
                 await self._learn_leader_api_versions()
                 backoff_rounds = rounds_waited = 0

@@ -23,8 +23,9 @@ The leader then sends ApiVersions to the new voter, which can lead to further er
 A successful response has no error message. It is sent after the commit, or before the commit if a version 1 request
 sets AckWhenCommitted to false.
 
-A remote observer has caught up if it has reached the end of this leader's log at any time, even if it is behind now.
-As a voter, it counts towards the majority with the offset that it has reached.
+An observer has caught up if it has reached the end of this leader's log at any time. That includes the former directory
+of a node whose disk was replaced, which then becomes a voter that never acknowledges. A remote voter counts towards the
+majority with the offset that it has reached.
 """
 
 from __future__ import annotations
@@ -130,8 +131,8 @@ def _add_voter(
 
 def _has_caught_up(node: NodeState, replica_id: int, directory_id: uuid.UUID) -> bool:
     raft = node.raft
-    if replica_id in raft.members:
-        return raft.is_replicating(replica_id) and raft.members[replica_id].directory_id == directory_id
+    if replica_id in raft.members and raft.members[replica_id].directory_id == directory_id:
+        return raft.is_replicating(replica_id)
     follower = raft.replication.followers.find(replica_id, directory_id)
     return follower is not None and follower.caught_up_ms >= 0
 

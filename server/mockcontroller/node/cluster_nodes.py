@@ -152,19 +152,15 @@ class ClusterNodes:
         async with self._turn(node_id, Action.STOP) as life:
             if node_id in self.raft.pauses:
                 self._resume(life)
+            if node_id in self.raft.broker_state.endpoints:
+                await self._shut_down_broker(node_id)
             was_leader = node_id == self.active_id
-            is_broker = node_id in self.raft.broker_state.endpoints
             self.raft.stop(node_id)
             life.apply(Action.STOP)
             await life.wait_until_settled()
-
         # The turn has ended, so that the node can start again during a long handover.
-        if was_leader or is_broker:
+        if was_leader:
             await self._quorum_wait.wait_for_active_leader()
-        if is_broker:
-            from mockcontroller.controller.combined_nodes import fence_stopped_broker
-
-            await self._wait_for_work(partial(fence_stopped_broker, self.raft, node_id))
 
     async def pause(self, node_id: int) -> None:
         """Suspend a node or a real broker."""
@@ -360,6 +356,19 @@ class ClusterNodes:
     def _on_node_exit(self, node_id: int) -> None:
         self._running.remove(node_id)
         self._hold_ports(node_id)
+
+    async def _shut_down_broker(self, node_id: int) -> None:
+        """Fence the broker of a node that is about to stop. As in Kafka, its controller role ends only afterwards."""
+        from mockcontroller.controller.combined_nodes import fence_stopping_broker
+
+        stopping_ids = self.raft.broker_state.stopping_ids
+        stopping_ids.add(node_id)
+        try:
+            await self._quorum_wait.wait_for_active_leader()
+            await self._wait_for_work(partial(fence_stopping_broker, self.raft, node_id))
+        finally:
+            stopping_ids.discard(node_id)
+        self._check_not_stopping()
 
     async def _kill(self, life: NodeLife) -> None:
         self.raft.kill(life.node_id)

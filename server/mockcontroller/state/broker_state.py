@@ -38,6 +38,8 @@ class BrokerState:
         """The advertised endpoints of each running node that has the broker role."""
         self.broker_only_ids: set[int] = set()
         """The nodes that last started without the controller role."""
+        self.stopping_ids: set[int] = set()
+        """The brokers in a controlled shutdown, which are not unfenced again."""
         self.racks: dict[int, str | None] = {}
         """The ``broker.rack`` of each broker."""
         self.releases: dict[int, ReleaseFacts] = {}

@@ -292,6 +292,10 @@ class Raft:
         """Return whether the node is a member that keeps up with the leader: it is not paused, and does not lag."""
         return node_id in self._members and node_id not in self.dead and node_id not in self.lagging
 
+    def has_ended(self, node_id: int) -> bool:
+        """Return whether the node was a member, and no remote node has taken its id since."""
+        return node_id in self._log_ends and node_id in self.dead
+
     def is_simulated(self, voter_id: int) -> bool:
         """Return whether the voter acknowledges records although no node runs for it."""
         return voter_id not in self._members and voter_id not in self.remote_voter_ids and self.acknowledges(voter_id)

@@ -45,7 +45,7 @@ def read_high_watermark(root: Path, last_epoch: int) -> int | None:
     """Return the stored high watermark of a log whose last record has ``last_epoch``, or ``None`` if it is unknown."""
     try:
         offset, epoch = map(int, (root / HIGH_WATERMARK_FILE).read_bytes().split())
-    except (FileNotFoundError, ValueError):
+    except (OSError, ValueError):
         return None
     # A later epoch is that of a node which does not update the file, such as a real one.
     return offset if last_epoch <= epoch else None

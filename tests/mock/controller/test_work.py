@@ -12,6 +12,7 @@ from functools import partial
 from typing import Self
 
 import pytest
+import trio.testing
 
 from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
@@ -80,6 +81,8 @@ async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nest
     )
     header = RequestHeader(request_api_key=api_key, request_api_version=version)
     context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", host="10.0.0.1"))
+    # The timers that the last commit has woken are no work of this request.
+    await trio.testing.wait_all_tasks_blocked()
     with CallCounter() as calls:
         reply = controller.answer(context)
         if not isinstance(reply, Reply):

@@ -84,6 +84,23 @@ def test_controller_with_a_replaced_disk_keeps_its_address_but_is_no_voter(clust
         cluster.elect(1)
 
 
+@pytest.mark.parametrize(("has_new_leader", "error_code"), [(False, 0), (True, 7)])
+def test_old_directory_id_becomes_a_dead_voter_under_the_leader_that_has_seen_it(cluster, has_new_leader, error_code):
+    voter = {"cluster_id": None, "voter_id": 3, "voter_directory_id": describe_quorum(cluster)[0][3]}
+    cluster.stop(3)
+    cluster.delete(3)
+    node = cluster.add("3=4.4/roles=controller")
+    assert send(cluster.active.bootstrap, "RemoveRaftVoter", 0, **voter).error_code == 0
+    if has_new_leader:
+        cluster.elect(2)
+
+    listeners = [{"name": "CONTROLLER", "host": node.host, "port": node.port}]
+    assert send(cluster.active.bootstrap, "AddRaftVoter", 0, listeners=listeners, **voter).error_code == error_code
+
+    with pytest.raises(ValueError, match="can't lead"):
+        cluster.elect(3)
+
+
 def test_broker_with_a_replaced_disk_registers_another_directory(cluster):
     old_directories = cluster.cluster.state.committed.brokers[13].log_dirs
     cluster.stop(13)

@@ -134,6 +134,17 @@ async def test_action_during_another_on_the_same_node_takes_its_turn(first, seco
             assert (2 in cluster.nodes) == (second == "pause")
 
 
+async def test_broker_of_a_stopped_leader_is_fenced_before_the_handover(make_mock_cluster):
+    cluster = await make_mock_cluster(**OPTIONS, topic="orders:3:3", leaderless_ms=3_600_000)
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(cluster.stop, 1)
+        await cluster.wait_for(lambda: cluster.active_id == -1)
+        image = cluster.cluster.state.committed
+        assert image.brokers[1].fenced
+        assert {partition.leader for partition in image.topics.find("orders").partitions.values()} == {2, 3}
+        nursery.cancel_scope.cancel()
+
+
 async def test_node_that_waits_for_a_paused_leader_holds_up_no_other(cluster):
     await cluster.kill(3)
     for turns in range(12):
