@@ -195,7 +195,8 @@ class _SyncHandle(_Handle):
             result = find()
             if result:
                 return result
-            if not changed.wait(max(0.0, deadline - time.monotonic())):
+            remaining_s = deadline - time.monotonic()
+            if remaining_s <= 0 or not changed.wait(remaining_s):
                 # A blocked loop is reported only now: it is harmless if the client is another thread or process.
                 raise TimeoutError(f"{describe_timeout()} (after {timeout:g} s){_describe_blocked_loop()}")
 

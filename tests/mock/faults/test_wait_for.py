@@ -15,6 +15,7 @@ from kafkaproto.common.command_options import OptionError
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import arunning_cluster, running
 from tests.mock.faults.unregistration import STALE, unregister
+from tests.support.mocks.requests import send
 
 NODES = "3000=4.4,3001=4.4,3002=4.4"
 UNREGISTER_KEY = ApiKey.UNREGISTER_CONTROLLER.value
@@ -59,3 +60,8 @@ async def test_wait_for_times_out_in_trio(autojump_clock: trio.testing.MockClock
     async with arunning_cluster(nodes=NODES) as cluster:
         with pytest.raises(TimeoutError, match="the condition did not become true"):
             await cluster.wait_for(lambda: False, timeout=5)
+
+
+def test_wait_times_out_although_its_condition_sends_requests(mock_controller):
+    with pytest.raises(TimeoutError):
+        mock_controller.wait_for(lambda: send(mock_controller.bootstrap, "ApiVersions", 0).error_code, timeout=0.05)
