@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import re
+import shutil
 import subprocess
 from pathlib import Path
 
@@ -15,6 +16,7 @@ from tests.support.docs.console import Session
 from tests.support.docs.pages import Reader, find_files, has_examples, read_manual
 from tests.support.mocks.control_port import control_port
 from tests.support.paths import ROOT
+from tests.support.programs import require_program
 from tests.support.recordings.captures import load_capture
 from tests.support.upgrade.logs import RECORDED_LOG
 
@@ -30,6 +32,7 @@ TESTED_ELSEWHERE = {
     "docs/guides/testing/setups.md": "interop/test_real_brokers_option.py",
     "docs/guides/testing/real-brokers.md": "interop/test_other_languages.py",
     "docs/guides/testing/broker-faults.md": "interop/test_real_brokers_option.py",
+    "docs/guides/testing/operator.md": "repository/docs/test_pages.py",
     "docs/guides/testing/confirming.md": "interop/test_own_quorum.py",
     "docs/guides/testing/delivery.md": "everyfault/interop/test_delivery.py",
     "docs/guides/testing/input-and-frameworks.md": "everyfault/interop/test_delivery.py",
@@ -112,6 +115,14 @@ def test_examples_on_old_clients_work_with_a_recorded_log(tmp_path: Path, monkey
         Reader(tmp_path, session).read(page.replace("kafka1:9093", cluster.bootstrap))
 
     assert request_logger.level == logging.WARNING, "the guide must end the log"
+
+
+def test_guide_to_testing_an_operator_works_beside_the_examples(tmp_path: Path) -> None:
+    require_program("curl")
+    require_program("jq")
+    shutil.copytree(ROOT / "examples", tmp_path, dirs_exist_ok=True)
+    with Session(tmp_path) as session:
+        Reader(tmp_path, session).read((ROOT / "docs/guides/testing/operator.md").read_text("utf-8"))
 
 
 def test_rehearsal_of_a_roll_works_on_mock_nodes(tmp_path: Path) -> None:
