@@ -33,7 +33,11 @@ class Platform(Protocol):
 class Reconciler:
     platform: Platform
     config: ClientConfig
-    """The client's settings. Set ``expect_cluster_id``, since another cluster may get a deleted node's address."""
+    """The client's settings.
+
+    Set ``expect_cluster_id``, since another cluster may get a deleted node's address. Also set ``request_timeout_ms``
+    to a few seconds, since a frozen controller can cost each pass that long.
+    """
     watch_s: float = 1.0
     """How long a pass watches which nodes fetch. A running node fetches at least twice a second."""
     reregister: bool = False

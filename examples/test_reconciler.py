@@ -109,6 +109,24 @@ def test_dead_voter_leaves_first(deploy):
     assert list_changes(cluster) == ["-5", "-4"]
 
 
+def test_frozen_controller_is_replaced(deploy):
+    cluster, reconciler = deploy(["4.4"] * 3)
+    cluster.elect(2)
+    cluster.pause(1)
+    reconciler = replace(reconciler, config=replace(reconciler.config, request_timeout_ms=300))
+
+    converge(cluster, reconciler, {2, 3, 4})
+
+
+def test_restarted_operator_replaces_a_controller_that_is_down(deploy):
+    cluster, reconciler = deploy(["4.4"] * 3)
+    cluster.kill(3)
+
+    converge(cluster, replace(reconciler, platform=MockPlatform(cluster)), {1, 2, 4})
+
+    assert list(cluster.controller_addresses) == [1, 2, 4]
+
+
 def test_voter_stays_while_the_majority_needs_it(deploy):
     cluster, reconciler = deploy(["4.4"] * 5)
     cluster.kill(2)

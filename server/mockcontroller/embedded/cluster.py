@@ -29,6 +29,7 @@ from mockcontroller.options.table import name_keywords
 if TYPE_CHECKING:
     from kafkaproto.messages import RegisterControllerRecord
     from kafkaproto.messages.base import Message
+    from kafkaproto.protocol.addresses import Address
     from mockcontroller.embedded.portal import Portal
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.node.plan import Plan
@@ -68,7 +69,12 @@ class Nodes(_Handle, Generic[N]):
     @property
     def bootstrap(self) -> str:
         """The addresses of all controllers, including killed ones, for ``--bootstrap-controller``."""
-        return ",".join(str(address) for address in self._cluster.addresses().values())
+        return ",".join(map(str, self.controller_addresses.values()))
+
+    @property
+    def controller_addresses(self) -> Mapping[int, Address]:
+        """The ``host`` and ``port`` of each controller by id, including those that are down."""
+        return self._portal(self._cluster.addresses)
 
     @property
     def bootstrap_server(self) -> str:

@@ -149,6 +149,9 @@ class ClusterNodes:
         if node_id in self.real_brokers:
             await self.real_brokers[node_id].stop()
             return
+        if node_id in self.raft.broker_state.endpoints:
+            # A controlled shutdown needs a leader. A handover may be long, so no wait for one has the node's turn.
+            await self._quorum_wait.wait_for_active_leader()
         async with self._turn(node_id, Action.STOP) as life:
             if node_id in self.raft.pauses:
                 self._resume(life)
@@ -158,7 +161,6 @@ class ClusterNodes:
             self.raft.stop(node_id)
             life.apply(Action.STOP)
             await life.wait_until_settled()
-        # The turn has ended, so that the node can start again during a long handover.
         if was_leader:
             await self._quorum_wait.wait_for_active_leader()
 
@@ -364,7 +366,6 @@ class ClusterNodes:
         stopping_ids = self.raft.broker_state.stopping_ids
         stopping_ids.add(node_id)
         try:
-            await self._quorum_wait.wait_for_active_leader()
             await self._wait_for_work(partial(fence_stopping_broker, self.raft, node_id))
         finally:
             stopping_ids.discard(node_id)

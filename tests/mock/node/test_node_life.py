@@ -4,6 +4,7 @@ from functools import partial
 
 import pytest
 import trio
+import trio.testing
 
 from kafkaproto.messages import DescribeClusterRequest
 from kafkaproto.protocol.error_codes import ErrorCode
@@ -143,6 +144,24 @@ async def test_broker_of_a_stopped_leader_is_fenced_before_the_handover(make_moc
         assert image.brokers[1].fenced
         assert {partition.leader for partition in image.topics.find("orders").partitions.values()} == {2, 3}
         nursery.cancel_scope.cancel()
+
+
+@pytest.mark.parametrize("action", [("kill", 2), ("reset",)])
+async def test_stop_that_waits_for_a_long_handover_holds_up_no_other_action(make_mock_cluster, action):
+    name, *arguments = action
+    cluster = await make_mock_cluster(**OPTIONS | {"nodes": "1=4.4,2=4.4,3=4.4,4=4.4,5=4.4"}, leaderless_ms=3_600_000)
+    with trio.fail_after(HANG_TIMEOUT_S):
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(cluster.stop, 1)
+            await cluster.wait_for(lambda: cluster.active_id == -1)
+            nursery.start_soon(cluster.stop, 2)
+            await trio.testing.wait_all_tasks_blocked()
+            assert 2 in cluster.nodes
+
+            await getattr(cluster, name)(*arguments)
+
+            assert (1 in cluster.nodes, cluster.active_id) == ((True, 1) if name == "reset" else (False, -1))
+            nursery.cancel_scope.cancel()
 
 
 async def test_node_that_waits_for_a_paused_leader_holds_up_no_other(cluster):
