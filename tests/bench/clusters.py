@@ -11,15 +11,18 @@ from collections.abc import Iterator
 from http import HTTPStatus
 from pathlib import Path
 
+from mockcontroller import running_cluster
 from tests.bench.rows import Row
+from tests.support.mocks.layouts import separate_roles
 
 CLUSTERS = 1000
 _PROCESSES = 10
+_STARTS = 50
 _MOCK = [sys.executable, "-m", "mockcontroller"]
 
 
 def measure_rows() -> Iterator[Row]:
-    """Yield the wall time and the memory per single-node cluster."""
+    """Yield the wall time and the memory per single-node cluster, and the cost of separate roles."""
     process_ms, process_mb = _measure_process()
     with subprocess.Popen([*_MOCK, "serve", "--log-level", "error"], stdout=subprocess.PIPE) as server:
         assert server.stdout is not None
@@ -43,6 +46,25 @@ def measure_rows() -> Iterator[Row]:
         operation="make",
     )
     yield Row("its memory", "MB", each_mb, process_mb, against=against, case="cluster", operation="memory")
+    yield Row(
+        "a start of three controllers and three brokers in Python, wall time",
+        "ms",
+        _measure_start(nodes=separate_roles()),
+        _measure_start(nodes="1=4.4,2=4.4,3=4.4", broker_listen="127.0.0.1:0"),
+        against="three combined nodes",
+        case="roles",
+        operation="make",
+    )
+
+
+def _measure_start(**options) -> float:
+    """Return the milliseconds until a cluster in this process serves, for the fastest of several starts."""
+    samples = []
+    for _ in range(_STARTS):
+        start = time.perf_counter()
+        with running_cluster(**options):
+            samples.append((time.perf_counter() - start) * 1000)
+    return min(samples)
 
 
 def _create_cluster(url: str) -> None:

@@ -138,7 +138,7 @@ class Node:
     ) -> None:
         """Serve until `stop` is called. The listeners are closed at the end, even after an error or cancellation.
 
-        ``nursery.start(run, ...)`` returns once clients can connect. ``wait_for`` gets the node's registration.
+        ``task_status`` reports once clients can connect. ``wait_for`` gets the node's registration.
         """
         self.controller.state.listeners = tuple(listener.config for listener in listeners)
         try:

@@ -145,6 +145,10 @@ class NodeLife:
         if is_member != (self._status is NodeStatus.DOWN):
             self.apply(Action.ADD if is_member else Action.DELETE)
 
+    def started(self, value: None = None) -> None:
+        """Record that the node accepts clients. This is trio's ``TaskStatus``, which saves each node a task."""
+        self.apply(Action.SERVE)
+
     def launch(
         self,
         nursery: trio.Nursery,
@@ -159,9 +163,7 @@ class NodeLife:
         async def run() -> None:
             try:
                 with self._cancel_scope:
-                    async with trio.open_nursery() as node_nursery:
-                        await node_nursery.start(node.run, listeners, wait_for)
-                        self.apply(Action.SERVE)
+                    await node.run(listeners, wait_for, task_status=self)
             finally:
                 self.apply(Action.EXIT)
                 on_exit()
