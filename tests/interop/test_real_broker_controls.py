@@ -277,7 +277,8 @@ class TestControlPort:
         assert cluster.request("GET", "/state").body["real_brokers"][0]["status"] == "paused"
         assert cluster.request("GET", "/in-sync").status == HTTPStatus.REQUEST_TIMEOUT
         assert cluster.request("POST", "/nodes/1/resume").status == HTTPStatus.OK
-        assert cluster.request("POST", "/nodes/1/resume") == (HTTPStatus.CONFLICT, {"error": "broker 1 is running"})
+        response = cluster.request("POST", "/nodes/1/resume")
+        assert response == (HTTPStatus.CONFLICT, {"error": "cannot resume: broker 1 is running"})
         assert cluster.request("GET", "/in-sync?wait=50").status == HTTPStatus.OK
 
     def test_a_start_changes_the_port_and_properties(self, cluster):

@@ -171,7 +171,7 @@ def test_the_live_page_stops_starts_and_kills_a_broker(browser):
         browser.get("about:blank")
 
         response = port.request("POST", "/clusters/1/nodes/1/stop")
-        assert response == (HTTPStatus.CONFLICT, {"error": "broker 1 is down"})
+        assert response == (HTTPStatus.CONFLICT, {"error": "cannot stop: broker 1 is down"})
 
 
 def test_a_slow_controller_does_not_fence_a_broker():
