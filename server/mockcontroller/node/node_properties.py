@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.config.values import ConfigError
+from mockcontroller.options.cluster import select_shared_options
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.node import ids_of
 from mockcontroller.options.node_settings import NodeSettings, Settings, read, shapes_listeners
@@ -38,10 +39,7 @@ def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str 
             elif name in _IDENTITY:
                 _check_identity(config, name, text)
             elif name in APPLIED_OPTIONS:
-                option = APPLIED_OPTIONS[name]
-                value = get_or_default(plan.options, option) if text is None else parse_property(name, text)
-                config = config._replace(values={**config.values, option: value})
-                config.check_auto_join()
+                config = _change_option(config, name, text, plan)
             elif name in APPLIED_CONFIGS:
                 config = _change_config(config, name, text, plan)
             else:
@@ -78,6 +76,15 @@ def _change_voters(config: NodeConfig, text: str | None, state: NodeState) -> No
     if state.committed.quorum.kraft_version > 0 or config.dynamic:
         return config._replace(static_voters=voter_ids, quorum=config.quorum if voter_ids else "dynamic")
     return config._replace(static_voters=voter_ids, voters=voter_ids)
+
+
+def _change_option(config: NodeConfig, name: str, text: str | None, plan: Plan) -> NodeConfig:
+    option = APPLIED_OPTIONS[name]
+    shared_options = select_shared_options(plan.options, is_controller=config.is_controller)
+    value = get_or_default(shared_options, option) if text is None else parse_property(name, text)
+    config = config._replace(values={**config.values, option: value})
+    config.check_auto_join()
+    return config
 
 
 def _change_config(config: NodeConfig, name: str, text: str | None, plan: Plan) -> NodeConfig:

@@ -100,6 +100,11 @@ def added_node_config(text: str, options: Mapping[str, Any], *, quorum: str, vot
     return entry.build_config(quorum_options, get_or_default(options, "behaviour"), shared)
 
 
+def select_shared_options(options: Mapping[str, Any], *, is_controller: bool) -> dict[str, Any]:
+    """Return those of a cluster's options that apply to a node. Auto-join is only for controllers."""
+    return {name: value for name, value in options.items() if is_controller or name != AUTO_JOIN}
+
+
 def list_own_roles(nodes: str | Iterable[str]) -> list[Roles | None]:
     """Return the roles that each entry of ``--nodes`` sets, or ``None`` if it sets none. Raises `OptionError`."""
     return [entry.roles for entry in _parse_entries(nodes)]
@@ -168,13 +173,10 @@ class _NodeEntry:
         """Build the node's config. Its own settings take precedence over the shared options."""
         behaviour = shared_behaviour if self.behaviour is None else self.behaviour
         options = {**quorum_options, "node_id": self.node_id, "release": self.release, "behaviour": behaviour}
-        for name, value in shared_options.items():
+        for name, value in select_shared_options(shared_options, is_controller=self.is_controller).items():
             # A vanilla node in a patched cluster would reject the options that are meant for the nodes beside it.
             if behaviour in ("patched", shared_behaviour) or not OPTIONS[name].of_patched:
                 options[name] = value
-        if not self.is_controller:
-            # The shared value is meant for the controllers.
-            options.pop(AUTO_JOIN, None)
         for name, text in self.settings.items():
             option = _NODE_SETTINGS[name]
             options[option.name] = _parse_setting_value(option, text)

@@ -69,6 +69,13 @@ def test_property_lasts_until_it_is_removed_or_the_cluster_is_reset(cluster, nod
     assert read_config(cluster, node_id, name) == shared_text
 
 
+def test_broker_does_not_inherit_the_auto_join_of_the_controllers(make_mock_cluster):
+    name = "controller.quorum.auto.join.enable"
+    cluster = make_mock_cluster(nodes=separate_roles(), override=f"{name}=true")
+    restart(cluster, 11, {name: None})
+    assert [read_config(cluster, node_id, name) for node_id in (1, 11)] == ["true", "false"]
+
+
 def test_broker_registers_its_new_rack(cluster):
     restart(cluster, 11, {"broker.rack": "b"})
     assert cluster.cluster.state.committed.brokers[11].rack == "b"
