@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from copy import deepcopy
-from typing import TYPE_CHECKING, Protocol
+from typing import TYPE_CHECKING, Protocol, cast
 
 from kafkaproto.messages import RegisterBrokerRecord, RegisterControllerRecord, VotersRecord
 
@@ -35,8 +35,8 @@ def _relocate_record(record: Record, move: MoveAddress) -> Record:
     if isinstance(message, VotersRecord):
         endpoints = (endpoint for voter in message.voters for endpoint in voter.endpoints)
     else:
-        # An overlay gives these records other classes.
-        endpoints = message.end_points  # type: ignore[attr-defined]
+        # An overlay gives a registration another class, so ``isinstance`` would miss it.
+        endpoints = cast("RegisterBrokerRecord | RegisterControllerRecord", message).end_points
     for endpoint in endpoints:
         endpoint.host, endpoint.port = move(endpoint.host, endpoint.port)
     return record._replace(message=message)

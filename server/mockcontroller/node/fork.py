@@ -1,7 +1,7 @@
 """Plans a fork of a running cluster, and moves it to its own ports.
 
 A fork has the log, the leader and the epochs of its original, and its nodes go on as the same incarnations. So its
-start writes no record. Its records differ only in the addresses of its nodes, which clients and real nodes must find.
+start writes no record, unless it must elect a leader. Its records differ only in the addresses of its nodes.
 """
 
 from __future__ import annotations
@@ -34,12 +34,12 @@ def plan_fork(cluster: ClusterNodes, cluster_id: str, addresses: frozenset[Addre
         raise ClusterStateError("a cluster whose nodes are all down or paused cannot be forked")
 
     for node in cluster.nodes.values():
-        # A directory id is drawn at its first use, which must not be in each cluster by itself.
+        # A directory id is drawn at its first use. Drawing it now gives both clusters the same one.
         cluster.raft.directory_id(node.config.node_id, node.controller.state.random)
     raft = cluster.raft.fork(cluster.state.committed.clone())
     raft.resuming = {node_id: cluster.nodes[node_id].controller.state.incarnation_id for node_id in running_ids}
     nodes = [config._replace(cluster_id=cluster_id) for config in plan.nodes]
-    # The leader starts first. One that has yet to become active is elected again that way.
+    # The leader starts first, so that it also wins the election if it was not active yet.
     nodes.sort(key=lambda config: config.node_id != cluster.active_id)
     depth = 1 if plan.beginning is None else plan.beginning.depth + 1
     return plan._replace(

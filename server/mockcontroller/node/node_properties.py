@@ -1,4 +1,4 @@
-"""Applies the server properties with which a mock node restarts. A value may be a secret, so no message has one."""
+"""Applies the server properties with which a mock node restarts. No message has a value that may be a secret."""
 
 from __future__ import annotations
 
@@ -97,7 +97,8 @@ def _change_config(config: NodeConfig, name: str, text: str | None, plan: Plan) 
 def _change_listeners(plan: Plan, config: NodeConfig, changes: Mapping[str, str | None]) -> Plan:
     """Apply the changes to the node's listeners as further ``--override`` options, and warn of all others."""
     own_listeners = plan.own_listeners.get(config.node_id)
-    merged = {**({} if own_listeners is None else own_listeners.properties), **changes}
+    former_properties = {} if own_listeners is None else own_listeners.properties
+    merged = {**former_properties, **changes}
     properties = Settings({name: text for name, text in merged.items() if text is not None})
     overrides = read(config=None, override=plan.options.get("override", ())) | properties
     # Without --nodes, the node may advertise a port of its own.

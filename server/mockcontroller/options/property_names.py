@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from mockcontroller.options.node import AUTO_JOIN
 from mockcontroller.options.table import CONTROLLER_SETTINGS, GROUPS, NUMBER
 
 
@@ -23,7 +24,7 @@ LIMIT_PROPERTIES = {
     "max.connections": "max_connections",
     "connections.max.idle.ms": "idle_timeout_ms",
 }
-REPORTED_OPTIONS = (*CONTROLLER_SETTINGS, "controller_quorum_auto_join_enable")
+REPORTED_OPTIONS = (*CONTROLLER_SETTINGS, AUTO_JOIN)
 """The options that a controller describes as its static configs."""
 _TIMERS = [option for option in CONTROLLER_SETTINGS if option.endswith(("_ms", "_seconds"))]
 APPLIED_OPTIONS = _index_by_property(option for option in (*REPORTED_OPTIONS, "broker_rack") if option not in _TIMERS)

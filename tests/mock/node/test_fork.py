@@ -11,6 +11,7 @@ from tests.support.mocks.requests import send
 COMBINED = {"nodes": "1=4.4,2=4.4,3=4.4", "broker_listen": "127.0.0.1:0"}
 LAYOUTS = {
     "combined": COMBINED,
+    "overlay": {**COMBINED, "static_configs": True},
     "separate": {"nodes": separate_roles()},
     "static": {"nodes": separate_roles("3.9"), "quorum": "static"},
 }
