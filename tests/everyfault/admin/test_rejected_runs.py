@@ -34,7 +34,8 @@ async def test_nondeterministic_client_is_rejected(autojump_clock: trio.testing.
         await aevery_fault(unregister_another_each_time, register=STALE_CONTROLLERS)
 
 
-async def test_function_that_returns_a_coroutine_is_rejected(autojump_clock: trio.testing.MockClock) -> None:
+async def test_function_that_returns_a_coroutine_is_rejected() -> None:
+    """The function runs in a thread, so a clock that jumps would reach the timeout before it returns."""
     with pytest.raises(BaselineFailedError, match="the async function itself"):
         await aevery_fault(lambda cluster: unregister(cluster, 9990), register=STALE_CONTROLLERS)
 
