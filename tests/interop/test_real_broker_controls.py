@@ -192,7 +192,7 @@ class TestBehindTheProxy:
         assert marker.exists()
         assert mock.bootstrap_server == servers
         assert registration_of(mock, 2).rack == "east"
-        assert mock.cluster.real_brokers[2].broker.version.startswith(OLD_RELEASE)
+        assert mock.cluster.real_brokers[2].process.version.startswith(OLD_RELEASE)
 
     def test_a_broker_returns_as_another_machine(self, mock):
         produce(mock, b"replicated")
@@ -210,7 +210,7 @@ class TestBehindTheProxy:
         assert address_of(mock, 1).port in [endpoint.port for endpoint in new.endpoints]
         assert new.log_dirs != old.log_dirs
         assert new.rack == "west"
-        assert f"Kafka version: {NEWEST}" in mock.cluster.real_brokers[1].broker.log()
+        assert f"Kafka version: {NEWEST}" in mock.cluster.real_brokers[1].process.log()
         mock.move_leader("orders", to=1)
         assert read_last(mock) == b"replicated"
 

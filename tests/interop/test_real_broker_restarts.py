@@ -86,7 +86,7 @@ def test_a_failed_start_names_its_cause_and_can_be_repeated(caplog):
         settings = {"bootstrap.servers": cluster.bootstrap_server}
         produce(settings, b"kept")
         cluster.kill(9)
-        os.kill(cluster.cluster.real_brokers[1].broker.pid, signal.SIGKILL)
+        os.kill(cluster.cluster.real_brokers[1].process.pid, signal.SIGKILL)
         cluster.wait_for(has_status(cluster, 1, "down"))
         assert "real broker 1 exited" in caplog.text
 
@@ -137,7 +137,7 @@ async def test_a_stuck_start_stalls_no_other_call(monkeypatch):
 async def test_a_crash_is_not_taken_for_a_controlled_shutdown():
     async def crash():
         await shutdown_request.wait()
-        os.killpg(mock.cluster.real_brokers[1].broker.pid, signal.SIGKILL)
+        os.killpg(mock.cluster.real_brokers[1].process.pid, signal.SIGKILL)
 
     async with arunning(real_brokers=1) as mock, trio.open_nursery() as nursery:
         shutdown_request = mock.fault("BrokerHeartbeat hold times=always", where={"wantShutDown": True})

@@ -31,7 +31,7 @@ REVIEWED_CALLS = {
     ("mockcontroller/logs/stdio.py", "os.write"): "only in Output, which Windows does not use",
     ("mockcontroller/logs/stdio.py", "select.select"): "only in Output, which Windows does not use",
     ("mockcontroller/real_kafka/process_group.py", "os.kill"): "only on Linux",
-    ("mockcontroller/real_kafka/supervised_broker.py", "os.kill"): "only for pause, which Windows rejects",
+    ("mockcontroller/real_kafka/supervised_node.py", "os.kill"): "only for pause, which Windows rejects",
     (
         "kafkaupgrade/rollout/processes/process_groups.py",
         "os.kill",

@@ -199,10 +199,10 @@ async def _stop_on_signal(signals: AsyncIterator[int], stop: Callable[[], None],
 def _list_start_errors() -> tuple[type[Exception], ...]:
     """Return the errors of a start that one line explains. Only a start that has failed imports them."""
     from kafkaproto.kraft.log_reading.errors import DirectoryError
-    from mockcontroller.node.errors import RealBrokerError
+    from mockcontroller.node.errors import RealNodeError
     from mockcontroller.node.ports import ListenError
 
-    return DirectoryError, ListenError, RealBrokerError
+    return DirectoryError, ListenError, RealNodeError
 
 
 def _enable_garbage_collection() -> None:

@@ -28,7 +28,7 @@ from mockcontroller.control.auth import Guard
 from mockcontroller.control.json_stream import JsonStreamResponse
 from mockcontroller.control.page_files import PAGE
 from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
-from mockcontroller.node.errors import ClusterStateError, RealBrokerError
+from mockcontroller.node.errors import ClusterStateError, RealNodeError
 from mockcontroller.node.ports import ListenError, listen_for
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
 
@@ -56,7 +56,7 @@ _STATUS_BY_ERROR: Mapping[type[Exception], int] = {
     TimeoutError: HTTPStatus.REQUEST_TIMEOUT.value,
     # Conflicts with the current state: an address or directory in use, a node that already runs.
     ListenError: HTTPStatus.CONFLICT.value,
-    RealBrokerError: HTTPStatus.CONFLICT.value,
+    RealNodeError: HTTPStatus.CONFLICT.value,
     DirectoryError: HTTPStatus.CONFLICT.value,
     ClientError: HTTPStatus.CONFLICT.value,
     ClusterStateError: HTTPStatus.CONFLICT.value,

@@ -315,7 +315,7 @@ def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]
         "real_brokers": [
             {
                 "id": node_id,
-                "address": str(Address(runner.broker.host, runner.broker.port)),
+                "address": str(Address(runner.process.host, runner.process.port)),
                 "status": runner.status.value,
             }
             for node_id, runner in cluster.real_brokers.items()

@@ -31,8 +31,8 @@ from kafkaproto.tools.connection_options import CONNECT_TO_HELP, EXPECT_CLUSTER_
 CLIENT_OPTIONS = ("command_config", "connect_to", "expect_cluster_id")
 """The options for the connection of ``--from-controller``."""
 MIB = 1024 * 1024
-MAX_REAL_BROKERS = 16
-"""The limit for real brokers in one process, however many clusters it runs."""
+MAX_REAL_NODES = 16
+"""The limit for real brokers and real nodes in one process, however many clusters it runs."""
 
 _FLAG_IN_MESSAGE = r"(?<!\S)--[a-z-]+(?![a-z-]| is spelled)"
 """Matches a flag in an error message, except in the message that explains how the flag is spelled as a keyword."""
@@ -182,7 +182,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "real_brokers", "N",
             "start this many real Kafka brokers, for producers and consumers; they have the mock's release, security "
-            f"and authorizer, are listed in bootstrap_server, and stop with the mock; at most {MAX_REAL_BROKERS}; "
+            f"and authorizer, are listed in bootstrap_server, and stop with the mock; at most {MAX_REAL_NODES}; "
             "requires Java 17, and Maven for the first download",
             NUMBER, scope=Scope.SERVER, default=0, lowest=0,
         ),
@@ -691,8 +691,8 @@ def _is_valid_path(path: str | PathLike[str]) -> bool:
 
 
 def _check_real_brokers(options: Mapping[str, Any]) -> None:
-    if options["real_brokers"] > MAX_REAL_BROKERS:
-        raise OptionError(f"--real-brokers: expected at most {MAX_REAL_BROKERS}, got {options['real_brokers']}")
+    if options["real_brokers"] > MAX_REAL_NODES:
+        raise OptionError(f"--real-brokers: expected at most {MAX_REAL_NODES}, got {options['real_brokers']}")
     if options.get("proxy_brokers") and "api_versions" in options:
         raise OptionError(
             "--api-versions cannot be used with --proxy-brokers, since real brokers serve their own versions; edit "

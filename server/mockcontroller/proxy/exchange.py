@@ -41,6 +41,7 @@ class BrokerExchange:
         client: Client,
         frame: bytes,
         on_response: Callable[[Request, Message], None],
+        schema_set: SchemaSet,
     ) -> None:
         self.node_id = node_id
         self._broker = broker
@@ -51,7 +52,7 @@ class BrokerExchange:
 
         api_key, version = peek(frame)
         # A broker of Kafka 3.9 still serves the versions that 4.0 removed.
-        self.schema_set = schemas_for(SchemaSet.bundled(), api_key, version)
+        self.schema_set = schemas_for(schema_set, api_key, version)
         is_api_versions = api_key == ApiKey.API_VERSIONS
         is_unknown_api_versions = is_api_versions and version not in api_versions(self.schema_set, api_key)
         if is_unknown_api_versions:

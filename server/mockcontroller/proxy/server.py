@@ -38,7 +38,7 @@ class BrokerProxy(SessionServer[ProxySession]):
         assert isinstance(stream, trio.SocketStream), "a proxy serves only its own TCP listeners"
         return ProxySession(
             stream,
-            Client(peer, client_host(peer), listener.name, kind="broker", proxied=True),
+            Client(peer, client_host(peer), listener.name, kind=listener.kind, proxied=True),
             node_id=self._node_id,
             broker_address=self._broker_addresses[listener.name],
             limits=self.limits,

@@ -9,6 +9,7 @@ ends early only at the idle timeout or the connection limit.
 
 from __future__ import annotations
 
+import enum
 import logging
 import socket
 from collections.abc import Awaitable, Callable
@@ -20,6 +21,7 @@ import trio
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES
+from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.requests import (
     PRE_AUTHENTICATION_APIS,
     SASL_APIS,
@@ -45,15 +47,29 @@ logger = logging.getLogger("mockcontroller.proxy")
 _MAX_UNSENT_BYTES = 4 * 2**20
 
 
+class Handling(enum.Enum):
+    """What a proxy does with a request."""
+
+    OBSERVE = enum.auto()
+    """Report and log it, and apply the faults."""
+    FORWARD = enum.auto()
+    """Only pass it on."""
+    CLOSE = enum.auto()
+    """Close its connection."""
+
+
 class ProxyHooks(NamedTuple):
     """The functions through which a proxy reports requests and injects faults.
 
     ``on_request`` is called first with each request. ``answer`` then applies the faults, and passes the request to the
-    responder.
+    responder. Both get only the requests that ``screen`` wants observed.
     """
 
     on_request: RequestObserver
     answer: Callable[[Responder, RequestContext], Reply | Awaitable[Reply]]
+    screen: Callable[[RequestContext], Handling] = lambda _: Handling.OBSERVE
+    overlays: tuple[str, ...] = ()
+    """The names of the bundled overlays whose messages the node serves."""
 
 
 class _ClosingError(Exception):
@@ -84,6 +100,7 @@ class ProxySession:
         self._node_id = node_id
         self._broker_address = broker_address
         self._hooks = hooks
+        self._schema_set = SchemaSet.bundled(*hooks.overlays)
         self._requires_sasl = requires_sasl
         self._idle_timeout = limits.idle_timeout
         self._requests = FrameReader(stream.socket.recv_into, limits.max_frame_bytes)
@@ -149,7 +166,7 @@ class ProxySession:
         try:
             broker_stream = await trio.open_tcp_stream(*self._broker_address)
         except OSError as error:
-            logger.info("%s: closed: broker %d accepts no connection: %s", self.peer, self._node_id, error)
+            logger.info("%s: closed: node %d accepts no connection: %s", self.peer, self._node_id, error)
             return
 
         async with broker_stream, trio.open_nursery() as nursery:
@@ -166,7 +183,7 @@ class ProxySession:
             while (frame := await self._read_request()) is not None:
                 await self._forward(broker, frame)
         except BrokerGoneError:
-            logger.info("%s: closed: broker %d closed the connection", self.peer, self._node_id)
+            logger.info("%s: closed: node %d closed the connection", self.peer, self._node_id)
         except PeerGoneError as error:
             logger.info("%s: closed: %s", self.peer, error)
         except (_ClosingError, InvalidFrameError) as error:
@@ -207,7 +224,14 @@ class ProxySession:
 
         client = self._client._replace(principal=self._sasl.principal)
         try:
-            exchange = BrokerExchange(self._node_id, broker, client, frame, on_response=self._sasl.observe_exchange)
+            exchange = BrokerExchange(
+                self._node_id,
+                broker,
+                client,
+                frame,
+                on_response=self._sasl.observe_exchange,
+                schema_set=self._schema_set,
+            )
         except KafkaProtoError as error:
             # The broker decides what to do with the request, as it would without the proxy.
             reason = getattr(error, "brief", error)
@@ -215,8 +239,14 @@ class ProxySession:
             await self._forward_undecoded(broker, frame)
             return
 
-        reply = await self._obtain_reply(exchange)
-        await self._respond(exchange, reply)
+        match self._hooks.screen(exchange.context):
+            case Handling.OBSERVE:
+                reply = await self._obtain_reply(exchange)
+                await self._respond(exchange, reply)
+            case Handling.FORWARD:
+                await self._forward_undecoded(broker, frame)
+            case Handling.CLOSE:
+                self.stop()
 
     async def _forward_undecoded(self, broker: BrokerConnection, frame: bytes) -> None:
         await broker.send(frame)

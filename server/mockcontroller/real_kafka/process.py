@@ -84,14 +84,24 @@ class RealNode:
     """One process of a real Kafka node, formatted by the real storage tool. It is a single-use context manager.
 
     ``folder`` is the directory for its config, data and log, or ``None`` for a temporary one. ``port`` 0 picks a free
-    port. A subclass sets ``role``, and implements `properties`, `format_options` and `readiness`.
+    port. ``tools`` defaults to the stock release ``version``. A subclass sets ``role``, and implements `properties`,
+    `format_options` and `readiness`.
     """
 
     role: Literal["controller", "broker"]
     heap_mb = 256
 
-    def __init__(self, version: str, node_id: int, *, folder: Path | None, cluster_id: str, port: int) -> None:
-        self.tools = KafkaTools(version)
+    def __init__(
+        self,
+        version: str,
+        node_id: int,
+        *,
+        folder: Path | None,
+        cluster_id: str,
+        port: int,
+        tools: KafkaTools | None = None,
+    ) -> None:
+        self.tools = tools or KafkaTools(version)
         self.version = version
         self.node_id = node_id
         self.cluster_id = cluster_id

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 import trio
@@ -12,12 +13,14 @@ from kafkaproto.protocol.scram import ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.node.errors import ClusterStateError, RealBrokerError
 from mockcontroller.node.node_life import NodeStatus
+from mockcontroller.node.process_runner import close_all, wait_until_all_ready
 from mockcontroller.node.real_brokers.internal_topics import InternalTopicRequester
 from mockcontroller.node.real_brokers.leadership import BrokerLeadership
 from mockcontroller.node.real_brokers.restart import BrokerChanges
-from mockcontroller.node.real_brokers.runner import BrokerRunner, check_broker_limit, fetch_tools
+from mockcontroller.node.real_brokers.runner import BrokerRunner
 from mockcontroller.real_kafka.quorum_member import Quorum
 from mockcontroller.real_kafka.supervised_broker import SupervisedBroker
+from mockcontroller.real_kafka.tools import KafkaTools
 
 if TYPE_CHECKING:
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
@@ -40,7 +43,7 @@ class RealBrokers:
     @property
     def brokers(self) -> list[SupervisedBroker]:
         """The brokers, including those that are down."""
-        return [runner.broker for runner in self.runners.values()]
+        return [runner.process for runner in self.runners.values()]
 
     async def start(self, nursery: trio.Nursery) -> None:
         """Start the brokers, and return once all are unfenced and know one another.
@@ -51,7 +54,7 @@ class RealBrokers:
             from mockcontroller.node.real_brokers.proxies import open_proxies
 
             self._proxies = await open_proxies(self._cluster, self._config)
-        await fetch_tools(self._config.version)
+        await BrokerRunner.fetch_tools(partial(KafkaTools, self._config.version))
         try:
             quorum = self._describe_quorum()
             await self._write_credentials()
@@ -59,7 +62,7 @@ class RealBrokers:
         except (KafkaUnavailable, OSError) as error:
             raise RealBrokerError(str(error)) from error
 
-        await self._wait_until_ready()
+        await wait_until_all_ready(self.runners.values())
         self._cluster.raft.broker_state.is_replaced = True
         self.brokers[0].tools.prepare_class_archive()
         nursery.start_soon(self._request_internal_topics)
@@ -82,21 +85,10 @@ class RealBrokers:
     async def stop(self) -> None:
         """Kill the brokers and delete their data, even if the caller is cancelled."""
         self._cancel_scope.cancel()
+        await close_all(self.runners.values())
         with trio.CancelScope(shield=True):
-            async with trio.open_nursery() as nursery:
-                for runner in self.runners.values():
-                    nursery.start_soon(runner.aclose)
             for proxy in self._proxies.values():
                 await proxy.aclose()
-
-    async def _wait_until_ready(self) -> None:
-        """Wait for every broker, and raise the first failure at once."""
-        try:
-            async with trio.open_nursery() as nursery:
-                for runner in self.runners.values():
-                    nursery.start_soon(runner.wait_until_ready)
-        except ExceptionGroup as failures:
-            raise failures.exceptions[0] from None
 
     def _describe_quorum(self) -> Quorum:
         """Return the settings that a broker needs to join the mock's quorum."""
@@ -133,7 +125,7 @@ class RealBrokers:
     def _launch(self, quorum: Quorum) -> None:
         if self._cancel_scope.cancel_called:
             raise RealBrokerError("the mock has stopped")
-        check_broker_limit(added_count=len(self._config.node_ids))
+        BrokerRunner.check_limit(added_count=len(self._config.node_ids))
         for node_id in self._config.node_ids:
             runner = BrokerRunner(self._cluster, self._config, quorum, node_id, self._proxies.get(node_id))
             self.runners[node_id] = runner

@@ -38,7 +38,7 @@ FETCH_SESSION_SLOTS = "max.incremental.fetch.session.cache.slots"
 _REGISTRATION_TIMEOUT_MS = 60_000
 """Kafka's default."""
 _INT32_MAX = 2**31 - 1
-_CLEANER_BUFFER_BYTES = 16 * 2**20
+CLEANER_BUFFER_BYTES = 16 * 2**20
 """The size of the log cleaner's buffer, for which Kafka's default is 128 MiB."""
 
 
@@ -197,7 +197,7 @@ def _build_general_properties(
         "initial.broker.registration.timeout.ms": str(min(_REGISTRATION_TIMEOUT_MS + session_ms, _INT32_MAX)),
         "num.partitions": str(node.values["num_partitions"]),
         "default.replication.factor": str(node.values["default_replication_factor"]),
-        "log.cleaner.dedupe.buffer.size": str(_CLEANER_BUFFER_BYTES),
+        "log.cleaner.dedupe.buffer.size": str(CLEANER_BUFFER_BYTES),
         **dict(node.configs.properties),
     }
 

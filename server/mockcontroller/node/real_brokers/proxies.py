@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 
     from mockcontroller.exchange.requests import Reply, RequestContext
     from mockcontroller.faults.actions import Responder
+    from mockcontroller.listener.limits import Limits
     from mockcontroller.listener.server import OpenListener
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
     from mockcontroller.node.real_brokers.host import BrokerHost
@@ -31,10 +32,18 @@ if TYPE_CHECKING:
 async def open_proxies(cluster: BrokerHost, config: RealBrokerConfig) -> dict[int, ProxyRunner]:
     """Bind the listeners of all proxies, and return the proxies by broker id. Raises ``ListenError``."""
     listeners = await listen_for(config.node_ids, config.proxies)
-    return {
-        node_id: ProxyRunner(cluster, node_id, [listener.config for listener in own_listeners], own_listeners)
-        for node_id, own_listeners in listeners.items()
-    }
+    proxies = {}
+    for node_id, own_listeners in listeners.items():
+        hooks = ProxyHooks(partial(cluster.report_request, node_id), partial(_respond, cluster))
+        configs = [listener.config for listener in own_listeners]
+        proxies[node_id] = ProxyRunner(node_id, cluster.plan.limits, hooks, configs, own_listeners)
+    return proxies
+
+
+def _respond(cluster: BrokerHost, broker: Responder, context: RequestContext) -> Reply | Awaitable[Reply]:
+    if not cluster.faults:
+        return broker.answer(context)
+    return FaultInjector(broker, cluster.faults, cluster).answer(context)
 
 
 class ProxyRunner:
@@ -45,12 +54,14 @@ class ProxyRunner:
 
     def __init__(
         self,
-        cluster: BrokerHost,
         node_id: int,
+        limits: Limits,
+        hooks: ProxyHooks,
         configs: Sequence[ListenerConfig],
         listeners: Sequence[OpenListener] = (),
     ) -> None:
-        self._cluster = cluster
+        self._limits = limits
+        self._hooks = hooks
         self._node_id = node_id
         self._listeners = listeners
         self._configs = configs
@@ -77,14 +88,13 @@ class ProxyRunner:
             if config.advertised.port != config.listen.port:
                 raise OptionError(f"new_port: the broker advertises {config.advertised}, which leads to its old port")
             configs.append(config.anywhere()._replace(listen=config.listen._replace(port=reserve_port())))
-        return ProxyRunner(self._cluster, self._node_id, configs)
+        return ProxyRunner(self._node_id, self._limits, self._hooks, configs)
 
     async def start(self, broker_addresses: Mapping[str, Address], nursery: trio.Nursery) -> None:
         """Serve clients until `aclose`. After that, this binds the same ports again, or raises ``ListenError``."""
         if not self._listeners:
             self._listeners = (await listen_for([self._node_id], self._configs))[self._node_id]
-        hooks = ProxyHooks(partial(self._cluster.report_request, self._node_id), self._respond)
-        proxy = BrokerProxy(self._node_id, broker_addresses, self._cluster.plan.limits, hooks)
+        proxy = BrokerProxy(self._node_id, broker_addresses, self._limits, self._hooks)
         self._cancel_scope = trio.CancelScope()
         self._has_ended = trio.Event()
         nursery.start_soon(self._serve, proxy)
@@ -102,9 +112,3 @@ class ProxyRunner:
                 await proxy.serve(self._listeners)
         finally:
             self._has_ended.set()
-
-    def _respond(self, broker: Responder, context: RequestContext) -> Reply | Awaitable[Reply]:
-        faults = self._cluster.faults
-        if not faults:
-            return broker.answer(context)
-        return FaultInjector(broker, faults, self._cluster).answer(context)

@@ -41,11 +41,11 @@ class BrokerChanges(NamedTuple):
             new_port=new_port,
             new_log_directory=new_log_directory,
             properties=properties,
-            version=None if release is None else _choose_version(release),
+            version=None if release is None else choose_version(release),
         )
 
 
-def _choose_version(text: str) -> str:
+def choose_version(text: str) -> str:
     """Return a full version as it is, and for a release such as 4.2 the version that ``--release`` would run."""
     release = parse_known_release(text, "release")
     version = release_facts(release).full if text.strip() == release else text.strip()

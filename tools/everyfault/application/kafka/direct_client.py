@@ -97,7 +97,7 @@ class DirectClient:
         """Raise `ClusterStateError` if a broker is down, since no wait would bring it back."""
         for runner in self.cluster.real_brokers.values():
             if runner.status is NodeStatus.DOWN:
-                raise ClusterStateError(runner.broker.describe_failure("has exited; from its log"))
+                raise ClusterStateError(runner.process.describe_failure("has exited; from its log"))
 
     async def wait_for_metadata(self) -> None:
         """Return once every broker has applied the committed metadata, and serves the partitions that it leads."""
