@@ -22,6 +22,7 @@ if _typing.TYPE_CHECKING:
     from mockcontroller.embedded.start import arunning_cluster as arunning_cluster
     from mockcontroller.embedded.start import running as running
     from mockcontroller.embedded.start import running_cluster as running_cluster
+    from mockcontroller.options.table import MockOnlyError as MockOnlyError
     from mockcontroller.options.typed import ClusterOptions as ClusterOptions
     from mockcontroller.options.typed import MockOptions as MockOptions
 
@@ -38,6 +39,7 @@ _MODULE_BY_NAME = {
     "AsyncMockController": "mockcontroller.embedded.node",
     "MockCluster": "mockcontroller.embedded.cluster",
     "AsyncMockCluster": "mockcontroller.embedded.cluster",
+    "MockOnlyError": "mockcontroller.options.table",
     "MockOptions": "mockcontroller.options.typed",
     "ClusterOptions": "mockcontroller.options.typed",
 }

@@ -14,6 +14,7 @@ from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.binaries.maven import download_release
 
 _VERSION = re.compile(r"(\d+)\.(\d+)\.(\d+)(?:-[A-Za-z0-9]+)?")
+_SERVER_JAR = re.compile(r"kafka_2\.\d+-(\d+\.\d+\.\d+)")
 _MAIN_JARS = ("kafka_2.13", "kafka-tools", "kafka-clients")
 
 
@@ -83,6 +84,20 @@ class KafkaDistribution:
         if distribution is None:
             raise KafkaUnavailable(f"kafka {version}", f"Maven succeeded, but its main jars are not in {cache}")
         return distribution
+
+    @classmethod
+    def find_build(cls, home: Path) -> KafkaDistribution:
+        """Return the build that was extracted into ``home``, whose version is given without any suffix.
+
+        Raises ValueError unless the directory has exactly one.
+        """
+        # The nodes run in other directories.
+        home = home.absolute()
+        jars = sorted((home / "libs").glob("*.jar"))
+        versions = {match[1] for jar in jars if (match := _SERVER_JAR.match(jar.name))}
+        if len(versions) != 1:
+            raise ValueError(f"expected an extracted build of Kafka, with one libs/kafka_2.13-VERSION.jar, in {home}")
+        return cls(versions.pop(), home, tuple(jars))
 
     @classmethod
     def _find_cached(cls, version: str, cache: Path) -> KafkaDistribution | None:

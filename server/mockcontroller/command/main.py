@@ -20,6 +20,7 @@ from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_all_options
 from mockcontroller.command.process import EXIT_FAILED, PROGRAM, Process, exit_on_signal, fail
 from mockcontroller.logs import stdio
+from mockcontroller.options.table import MockOnlyError
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -43,8 +44,8 @@ _EPILOG = """\
 output:
   Once clients can connect, stdout gets one line of JSON and nothing else:
     {"event": "ready", "bootstrap_controller": "127.0.0.1:9093", "cluster_id": "...", "node_id": 3000}
-  --nodes adds "nodes", and --broker-listen or --real-brokers adds "bootstrap_server". The log goes to
-  stderr, one line per request. SIGTERM or SIGINT stops the mock with exit code 0.
+  --nodes adds "nodes", --real-nodes adds "real_nodes", and a broker adds "bootstrap_server". The log goes
+  to stderr, one line per request. SIGTERM or SIGINT stops the mock with exit code 0.
 
 controller registrations:
   The states are active, decommissioned, unregistered. A stale registration never expires and blocks upgrades.
@@ -144,7 +145,7 @@ def _build_plan(parser: argparse.ArgumentParser, option_values: Mapping[str, Any
 
     try:
         plan = Plan.of(option_values)
-    except ValueError as error:
+    except (ValueError, MockOnlyError) as error:
         parser.error(str(error))
     except load_errors as error:
         raise SystemExit(fail(str(error))) from None

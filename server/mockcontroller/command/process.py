@@ -132,8 +132,8 @@ class Process:
         with trio.open_signal_receiver(signal.SIGTERM, signal.SIGINT) as signals:
             async with trio.open_nursery() as process_nursery:
                 process_nursery.start_soon(_stop_on_signal, signals, stop, process_nursery.cancel_scope)
-                if plan is not None and plan.real_brokers is not None:
-                    # Real brokers take longer to start than the watch would wait.
+                if plan is not None and (plan.real_brokers or plan.real_nodes):
+                    # Real processes take longer to start than the watch would wait.
                     self._stop_with_stdin(stop)
                 async with trio.open_nursery() as service_nursery:
                     try:
@@ -171,10 +171,10 @@ class Process:
     def _create_service(self, plan: Plan | None) -> Service:
         """Create the control service if ``--control`` is set, and otherwise a plain cluster."""
         if self._options["control"] is None:
-            from mockcontroller.node.cluster import Cluster
+            from mockcontroller.node.cluster import create_cluster
 
             assert plan is not None, "without a control port, there must be a cluster to serve"
-            return Cluster(plan)
+            return create_cluster(plan)
 
         from mockcontroller.control.service import ControlService
 

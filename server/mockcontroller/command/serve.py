@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Sequence
 
+from kafkaproto.common.command_options import OptionError
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
 from mockcontroller.command.process import PROGRAM, Process, exit_on_signal
 from mockcontroller.listener.limits import raise_descriptor_limit
-from mockcontroller.options.table import OPTIONS, Scope
+from mockcontroller.options.table import GROUPS, OPTIONS, Scope
 
 COMMAND = "serve"
 
@@ -35,6 +37,7 @@ def build_parser() -> OneLineParser:
     """Build the argument parser."""
     parser = OneLineParser(prog=f"{PROGRAM} {COMMAND}", description=_DESCRIPTION, epilog=_EPILOG, allow_abbrev=False)
     add_options(parser, [option for option in OPTIONS.values() if option.scope is Scope.PROCESS])
+    add_options(parser.add_argument_group("real nodes, for every cluster"), GROUPS["real nodes"])
     parser.set_defaults(control="127.0.0.1:0")
     return parser
 
@@ -46,6 +49,15 @@ def main(argv: Sequence[str]) -> int:
     """
     exit_on_signal()
     parser = build_parser()
-    process = Process(parser, vars(parser.parse_args(argv)))
+    options = vars(parser.parse_args(argv))
+    process = Process(parser, options)
+    # The process has taken its own options, so only those for real nodes are left.
+    if options:
+        from mockcontroller.node.real_nodes.environment import build_environment
+
+        try:
+            os.environ.update(build_environment(**options))
+        except OptionError as error:
+            parser.error(str(error))
     raise_descriptor_limit(_DESCRIPTOR_LIMIT)
     return process.run(plan=None)

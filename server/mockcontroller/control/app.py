@@ -31,6 +31,7 @@ from mockcontroller.control.routes import OPERATIONS, NotFoundError, Operation
 from mockcontroller.node.errors import ClusterStateError, RealNodeError
 from mockcontroller.node.ports import ListenError, listen_for
 from mockcontroller.options.listener_config import ListenerConfig, loopback_of
+from mockcontroller.options.table import MockOnlyError
 
 if TYPE_CHECKING:
     from starlette.requests import Request
@@ -57,6 +58,7 @@ _STATUS_BY_ERROR: Mapping[type[Exception], int] = {
     # Conflicts with the current state: an address or directory in use, a node that already runs.
     ListenError: HTTPStatus.CONFLICT.value,
     RealNodeError: HTTPStatus.CONFLICT.value,
+    MockOnlyError: HTTPStatus.CONFLICT.value,
     DirectoryError: HTTPStatus.CONFLICT.value,
     ClientError: HTTPStatus.CONFLICT.value,
     ClusterStateError: HTTPStatus.CONFLICT.value,

@@ -54,7 +54,7 @@ class Clusters(Mapping[int, AsyncMockCluster]):
 
     async def fork(self, number: int, *, new_cluster_id: bool = False) -> int:
         """Start a new cluster with the state of cluster ``number``, and return the new cluster's number."""
-        return await self.start(await self[number].cluster.fork(new_cluster_id=new_cluster_id))
+        return await self.start(await self[number].backend.fork(new_cluster_id=new_cluster_id))
 
     async def end(self, number: int) -> None:
         """End a cluster. Its ports are free afterwards."""

@@ -88,7 +88,7 @@ def _require_mock(clusters: Clusters, number: int) -> AsyncMockCluster:
 @_route("GET", "/clusters")
 async def list_clusters(clusters: Clusters) -> list[ClusterShape]:
     """List the running clusters."""
-    return [cluster_shape(number, mock.cluster) for number, mock in clusters.items()]
+    return [cluster_shape(number, mock.backend) for number, mock in clusters.items()]
 
 
 @_route("POST", "/clusters", status=201)
@@ -99,14 +99,14 @@ async def make_cluster(clusters: Clusters, body: AnyOptions) -> ClusterShape:
     """
     with name_keywords():
         number = await clusters.start(await plan_of_any(body))
-    return cluster_shape(number, clusters[number].cluster)
+    return cluster_shape(number, clusters[number].backend)
 
 
 @_route("GET", "/clusters/{number}")
 async def get_cluster(clusters: Clusters, number: int) -> ClusterShape:
     """Get a cluster. node_id is the current leader, or -1. evicted_requests counts those dropped from the history."""
     mock = _require_mock(clusters, number)
-    shape = cluster_shape(number, mock.cluster)
+    shape = cluster_shape(number, mock.backend)
     if mock.received.evicted:
         shape["evicted_requests"] = mock.received.evicted
     return shape
@@ -152,7 +152,7 @@ async def fork_cluster(clusters: Clusters, number: int, body: ForkBody) -> Clust
     _require_mock(clusters, number)
     _validate_fork_body(body)
     forked = await clusters.fork(number, **body)
-    return cluster_shape(forked, clusters[forked].cluster)
+    return cluster_shape(forked, clusters[forked].backend)
 
 
 @_route("POST", "/clusters/{number}/reset")
@@ -161,7 +161,7 @@ async def reset_cluster(clusters: Clusters, number: int) -> ClusterShape:
     mock = _require_mock(clusters, number)
     await mock.reset()
     _allow_garbage_collection()
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 class AddNodeBody(TypedDict):
@@ -176,7 +176,7 @@ async def add_node(clusters: Clusters, number: int, body: AddNodeBody) -> Cluste
     mock = _require_mock(clusters, number)
     _validate_names(body, AddNodeBody)
     await mock.add(body.get("node", ""))
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("DELETE", "/clusters/{number}/nodes/{node_id}", status=204)
@@ -190,7 +190,7 @@ async def elect_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
     """Make the node the leader."""
     mock = _require_mock(clusters, number)
     await mock.elect(node_id)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/kill")
@@ -198,7 +198,7 @@ async def kill_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
     """Crash the node or real broker."""
     mock = _require_mock(clusters, number)
     await mock.kill(node_id)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/stop")
@@ -206,7 +206,7 @@ async def stop_node(clusters: Clusters, number: int, node_id: int) -> ClusterSha
     """Shut the node or real broker down gracefully, and return once it has ended."""
     mock = _require_mock(clusters, number)
     await mock.stop(node_id)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 class StartBody(TypedDict, total=False):
@@ -235,7 +235,7 @@ async def start_node(clusters: Clusters, number: int, node_id: int, body: StartB
     mock = _require_mock(clusters, number)
     _validate_names(body, StartBody)
     await mock.start(node_id, **body)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/pause")
@@ -243,7 +243,7 @@ async def pause_node(clusters: Clusters, number: int, node_id: int) -> ClusterSh
     """Suspend the node or real broker. Its connections stay open, but it responds to nothing."""
     mock = _require_mock(clusters, number)
     await mock.pause(node_id)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("POST", "/clusters/{number}/nodes/{node_id}/resume")
@@ -251,7 +251,7 @@ async def resume_node(clusters: Clusters, number: int, node_id: int) -> ClusterS
     """Continue a paused node or real broker, without waiting for its recovery."""
     mock = _require_mock(clusters, number)
     await mock.resume(node_id)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("POST", "/clusters/{number}/roll")
@@ -259,7 +259,7 @@ async def roll_brokers(clusters: Clusters, number: int) -> ClusterShape:
     """Restart the real brokers one at a time: stop each in order, start it, and wait until all replicas are in sync."""
     mock = _require_mock(clusters, number)
     await mock.roll()
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 @_route("GET", "/clusters/{number}/in-sync")
@@ -267,7 +267,7 @@ async def check_in_sync(clusters: Clusters, number: int, wait: float = 0) -> Clu
     """Return once all replicas of the real brokers are in sync. After wait seconds, a 408 names those that are not."""
     mock = _require_mock(clusters, number)
     await mock.wait_until_in_sync(wait)
-    return cluster_shape(number, mock.cluster)
+    return cluster_shape(number, mock.backend)
 
 
 class LeaderShape(TypedDict):
@@ -324,7 +324,7 @@ async def move_coordinator(clusters: Clusters, number: int, body: MoveCoordinato
 @_route("GET", "/clusters/{number}/faults")
 async def list_faults(clusters: Clusters, number: int) -> list[FaultShape]:
     """List the active faults."""
-    return [fault_shape(fault) for fault in _require_mock(clusters, number).cluster.faults.values()]
+    return [fault_shape(fault) for fault in _require_mock(clusters, number).backend.faults.values()]
 
 
 class FaultBody(FaultOptions, total=False):
@@ -339,11 +339,11 @@ async def set_fault(clusters: Clusters, number: int, body: FaultBody) -> FaultSh
     mock = _require_mock(clusters, number)
     api = body.pop("api", None)
     handle = mock.fault(api, **cast(FaultOptions, body))
-    return fault_shape(mock.cluster.faults[handle.id])
+    return fault_shape(mock.backend.faults[handle.id])
 
 
 def _require_fault(clusters: Clusters, number: int, fault_id: int) -> Fault:
-    faults = _require_mock(clusters, number).cluster.faults
+    faults = _require_mock(clusters, number).backend.faults
     if fault_id not in faults:
         raise NotFoundError(f"cluster {number} has no fault {fault_id}")
     return faults[fault_id]
@@ -420,7 +420,7 @@ async def list_requests(
 async def get_activity(clusters: Clusters, number: int) -> ActivityShape:
     """The newest 200 requests without their bodies, and a revision of the state. Cheap enough to poll."""
     mock = _require_mock(clusters, number)
-    return summarize_activity(mock.cluster, mock.received, limit=200)
+    return summarize_activity(mock.backend, mock.received, limit=200)
 
 
 def _parse_api_key(api: str) -> int:
@@ -440,7 +440,7 @@ async def explain_request(clusters: Clusters, number: int, offset: int) -> Mappi
         raise NotFoundError(f"request {offset} was evicted (--max-request-history); the oldest is {oldest_offset}")
     if index >= len(mock.received):
         raise NotFoundError(f"cluster {number} has no request {offset}")
-    return explain_received(mock.received[index], mock.cluster.schema_set)
+    return explain_received(mock.received[index], mock.backend.schema_set)
 
 
 @_route("DELETE", "/clusters/{number}/requests", status=204)
@@ -460,7 +460,7 @@ async def list_records(
     mock = _require_mock(clusters, number)
 
     def find() -> Iterator[RecordShape]:
-        return record_shapes(mock.cluster, offset, type)
+        return record_shapes(mock.backend, offset, type)
 
     return await _collect_items(mock, find, wait, item_name=type or "record")
 
@@ -469,13 +469,13 @@ async def list_records(
 async def get_state(clusters: Clusters, number: int, types: str | None = None) -> StateShape:
     """The leader, nodes, voters and committed metadata. types limits the metadata to comma-separated record types."""
     record_types = None if types is None else types.split(",")
-    return await stream_state(_require_mock(clusters, number).cluster, record_types)
+    return await stream_state(_require_mock(clusters, number).backend, record_types)
 
 
 @_route("GET", "/clusters/{number}/topics")
 async def list_topics(clusters: Clusters, number: int, contains: str = "", limit: int = 100) -> TopicListShape:
     """Summarize the first topics whose names contain a text."""
-    return await summarize_topics(_require_mock(clusters, number).cluster, contains, limit)
+    return await summarize_topics(_require_mock(clusters, number).backend, contains, limit)
 
 
 @_route("GET", "/metadata-versions")

@@ -63,18 +63,18 @@ class ControlService:
         """Stop serving. The clusters first respond to the requests that they have received."""
         self._cancel_scope.cancel()
         for mock in self._list_mocks():
-            mock.cluster.stop()
+            mock.backend.stop()
 
     @property
     def ready_facts(self) -> dict[str, object]:
         """The fields of the ready line."""
         mocks = self._list_mocks()
-        first_cluster_facts = mocks[0].cluster.ready_facts if mocks else {}
+        first_cluster_facts = mocks[0].backend.ready_facts if mocks else {}
         return {**first_cluster_facts, "control": self._url}
 
     def take_unmet_faults(self) -> list[str]:
         """Remove and describe the required faults of all clusters that never triggered."""
-        return [fault for mock in self._list_mocks() for fault in mock.cluster.take_unmet_faults()]
+        return [fault for mock in self._list_mocks() for fault in mock.backend.take_unmet_faults()]
 
     def _list_mocks(self) -> list[AsyncMockCluster]:
         return [] if self._clusters is None else list(self._clusters.values())

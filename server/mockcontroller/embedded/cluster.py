@@ -23,7 +23,7 @@ from mockcontroller.embedded.node import (
 )
 from mockcontroller.embedded.portal import call_directly, open_portal
 from mockcontroller.embedded.request_history import ReceivedRequests
-from mockcontroller.node.cluster import Cluster
+from mockcontroller.node.cluster import create_cluster
 from mockcontroller.options.table import name_keywords
 
 if TYPE_CHECKING:
@@ -51,7 +51,7 @@ class Nodes(_Handle, Generic[N]):
             self._proxy_histories.extend(self._received.values())
         for received in self._proxy_histories:
             received.proxied_ids = plan.proxied_ids
-        super().__init__(Cluster(plan, on_request=self._record_request), in_its_run)
+        super().__init__(create_cluster(plan, on_request=self._record_request), in_its_run)
 
     def limit_request_history(self, limit: int) -> None:
         """Keep only the newest requests in `received`. With 0, the default, all are kept."""
@@ -92,7 +92,7 @@ class Nodes(_Handle, Generic[N]):
     @property
     def nodes(self) -> Mapping[int, N]:
         """The running nodes by id. Each has its own ``bootstrap`` and ``received``."""
-        return self._portal(lambda: {node_id: self.node(node_id) for node_id in self._cluster.nodes})
+        return self._portal(lambda: {node_id: self.node(node_id) for node_id in self._cluster.running_ids})
 
     @property
     def active_id(self) -> int:
@@ -112,17 +112,17 @@ class Nodes(_Handle, Generic[N]):
     @property
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
         """The committed controller registrations, by id in ascending order."""
-        return self._portal(lambda: list_registrations(self._cluster.state))
+        return self._portal(lambda: list_registrations(self._cluster.committed))
 
     @property
     def records(self) -> list[Message]:
         """Every committed record of the metadata log, in order."""
-        return self._portal(lambda: list_records(self._cluster.state))
+        return self._portal(lambda: list_records(self._cluster, self._cluster.committed))
 
     def clear(self) -> None:
         """Forget the requests that any node received."""
         for received in (self._all_received, *self._received.values()):
-            received.reset(self._cluster.raft.high_watermark)
+            received.reset(self._cluster.high_watermark)
 
     def hold_commits(self) -> None:
         """Stop committing, whichever node leads. Writes then wait, and so do their responses."""
@@ -149,12 +149,15 @@ class Nodes(_Handle, Generic[N]):
         self.release_commits()
 
     def _record_request(self, node_id: int, context: RequestContext) -> None:
-        if context.client.proxied:
+        if self.real_nodes:
+            for received in (self._get_history(node_id), self._all_received):
+                received.record_proxied(context, node_id)
+        elif context.client.proxied:
             for received in self._proxy_histories:
                 received.record_proxied(context, node_id)
         else:
             for received in (self._get_history(node_id), self._all_received):
-                received.record(context, self._cluster.nodes[node_id].controller.state)
+                received.record(context, self.cluster.nodes[node_id].controller.state)
         self._cluster.changes.notify()
 
 
@@ -177,7 +180,8 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncBrokerControl):
     async def resign(self) -> int:
         """Let the active node resign, so that the next voter leads.
 
-        Returns the new leader's id once it is active, or -1 at once without a majority.
+        Returns the new leader's id once it is active, or -1 at once without a majority. A real node cannot resign, so
+        it is stopped and started again.
         """
         return await self._cluster.resign()
 

@@ -17,6 +17,7 @@ import trio
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import find_running_loop
 from kafkaproto.sets import SchemaSet
+from mockcontroller.node.cluster import Cluster
 
 if TYPE_CHECKING:
     from kafkaproto.messages.base import Message
@@ -24,12 +25,14 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.faults.fault import Fault
     from mockcontroller.faults.typed import FaultOptions
-    from mockcontroller.node.cluster import Cluster
+    from mockcontroller.node.base_cluster import BaseCluster
 
 T = TypeVar("T")
 
 TIMEOUT_S = 30.0
 """The default timeout: long enough for a Java client on a busy machine."""
+REAL_NODES_TIMEOUT_S = 180.0
+"""The default timeout with real nodes, where a wait may include the starts of several."""
 
 
 class FaultNotTriggeredError(AssertionError):
@@ -50,15 +53,29 @@ class _Expectation(NamedTuple):
 class _Handle:
     """The base of the sync and async handles. ``node_id`` selects one node, or ``None`` all."""
 
-    def __init__(self, cluster: Cluster, in_its_run: Portal, node_id: int | None = None) -> None:
+    def __init__(self, cluster: BaseCluster, in_its_run: Portal, node_id: int | None = None) -> None:
         self._cluster = cluster
         self._portal = in_its_run
         self._selected_node_id = node_id
 
     @property
     def cluster(self) -> Cluster:
-        """The running cluster. Use it only in its own trio run."""
+        """The running mock nodes. Use them only in their own trio run. Raises ``MockOnlyError`` for real nodes."""
+        if isinstance(self._cluster, Cluster):
+            return self._cluster
+        from mockcontroller.options.mock_only import MockOnly
+
+        raise MockOnly.INTERNALS.build_error()
+
+    @property
+    def backend(self) -> BaseCluster:
+        """The running nodes, whether mock or real. Use them only in their own trio run."""
         return self._cluster
+
+    @property
+    def real_nodes(self) -> bool:
+        """Whether the nodes are processes of Kafka."""
+        return self._cluster.plan.real_nodes is not None
 
     @property
     def broker_session_timeout_ms(self) -> int:
@@ -140,13 +157,18 @@ class _Handle:
 
     def _find_committed_record(self, record_type: str) -> Message | None:
         """Return the first record of that type since the history was cleared."""
-        raft = self._cluster.raft
-        start_offset = max(self.received.records_since, raft.log.start_offset)
-        for batch in raft.log.between(start_offset, raft.high_watermark):
+        for batch in self._cluster.list_batches(self.received.records_since):
+            if batch.base_offset < self.received.records_since:
+                continue
             for record in batch.records:
                 if record_type == record.message.NAME:
                     return record.message
         return None
+
+    def _choose_timeout(self, timeout: float | None) -> float:
+        if timeout is not None:
+            return timeout
+        return REAL_NODES_TIMEOUT_S if self.real_nodes else TIMEOUT_S
 
     def _summarize_requests(self) -> str:
         # The list is copied, since the mock's thread may append to it.
@@ -171,10 +193,10 @@ class _SyncHandle(_Handle):
         return MockFault(self._inject_fault(api, parameters), self._portal, self._wait_until)
 
     @overload
-    def wait_for(self, what: str | int, timeout: float = ...) -> Any: ...
+    def wait_for(self, what: str | int, timeout: float | None = ...) -> Any: ...
     @overload
-    def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
-    def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
+    def wait_for(self, what: Callable[[], T], timeout: float | None = ...) -> T: ...
+    def wait_for(self, what: str | int | Callable[[], T], timeout: float | None = None) -> Any:
         """Wait for a request, a record or a state, and return it. Raises TimeoutError after ``timeout`` seconds.
 
         * An API name, such as ``"DescribeCluster"``, or an API key selects the first such request in `received`.
@@ -182,12 +204,16 @@ class _SyncHandle(_Handle):
         * A function describes a state: ``lambda: 9990 not in mock.registrations``. It is called again after each
           change, until it returns a true value.
 
-        Requests and records from before the last `clear` don't count.
+        Requests and records from before the last `clear` don't count. The default timeout is 30 seconds, or 180 with
+        ``real_nodes``.
         """
         expectation = self._parse_expectation(what)
         return self._wait_until(expectation.find, expectation.describe_timeout, timeout)
 
-    def _wait_until(self, find: Callable[[], T | None], describe_timeout: Callable[[], str], timeout: float) -> T:
+    def _wait_until(
+        self, find: Callable[[], T | None], describe_timeout: Callable[[], str], timeout: float | None
+    ) -> T:
+        timeout = self._choose_timeout(timeout)
         deadline = time.monotonic() + timeout
         while True:
             changed = threading.Event()
@@ -218,15 +244,18 @@ class _AsyncHandle(_Handle):
         return AsyncMockFault(self._inject_fault(api, parameters), self._portal, self._wait_until)
 
     @overload
-    async def wait_for(self, what: str | int, timeout: float = ...) -> Any: ...
+    async def wait_for(self, what: str | int, timeout: float | None = ...) -> Any: ...
     @overload
-    async def wait_for(self, what: Callable[[], T], timeout: float = ...) -> T: ...
-    async def wait_for(self, what: str | int | Callable[[], T], timeout: float = TIMEOUT_S) -> Any:
+    async def wait_for(self, what: Callable[[], T], timeout: float | None = ...) -> T: ...
+    async def wait_for(self, what: str | int | Callable[[], T], timeout: float | None = None) -> Any:
         """Wait for a request, a record or a state, and return it. See `MockController.wait_for`."""
         expectation = self._parse_expectation(what)
         return await self._wait_until(expectation.find, expectation.describe_timeout, timeout)
 
-    async def _wait_until(self, find: Callable[[], T | None], describe_timeout: Callable[[], str], timeout: float) -> T:
+    async def _wait_until(
+        self, find: Callable[[], T | None], describe_timeout: Callable[[], str], timeout: float | None
+    ) -> T:
+        timeout = self._choose_timeout(timeout)
         deadline = trio.current_time() + timeout
         while True:
             changed = trio.Event()
@@ -287,7 +316,7 @@ class MockFault(_FaultHandle):
         super().__init__(fault, in_its_run)
         self._wait_until = until
 
-    def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
+    def wait(self, timeout: float | None = None, *, hits: int = 1) -> None:
         """Return once it has triggered that many times. Raises TimeoutError after ``timeout`` seconds."""
         self._wait_until(self._build_hit_condition(hits), self._describe_hits, timeout)
 
@@ -299,6 +328,6 @@ class AsyncMockFault(_FaultHandle):
         super().__init__(fault, in_its_run)
         self._wait_until = until
 
-    async def wait(self, timeout: float = TIMEOUT_S, *, hits: int = 1) -> None:
+    async def wait(self, timeout: float | None = None, *, hits: int = 1) -> None:
         """Return once it has triggered that many times. Raises TimeoutError after ``timeout`` seconds."""
         await self._wait_until(self._build_hit_condition(hits), self._describe_hits, timeout)

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.exchange.received import ReceivedRequest
     from mockcontroller.faults.fault import Fault
-    from mockcontroller.node.cluster import Cluster
+    from mockcontroller.node.base_cluster import BaseCluster
 
 _RECORD_OVERLAY = "static-configs"
 """The schema overlay for records, since a broker's registration may include its static configs."""
@@ -160,7 +160,7 @@ class StateShape(TypedDict):
     metadata: Mapping[str, list[Mapping[str, Any]]]
 
 
-def cluster_shape(number: int, cluster: Cluster) -> ClusterShape:
+def cluster_shape(number: int, cluster: BaseCluster) -> ClusterShape:
     """Return the fields of the cluster's ready line, and its number as ``id``."""
     return {"id": number, **cluster.ready_facts}  # type: ignore[typeddict-item]
 
@@ -207,23 +207,20 @@ def _summarize_request(offset: int, request: ReceivedRequest) -> RequestSummaryS
     return summary
 
 
-def summarize_activity(cluster: Cluster, history: ReceivedRequests, limit: int) -> ActivityShape:
+def summarize_activity(cluster: BaseCluster, history: ReceivedRequests, limit: int) -> ActivityShape:
     """Summarize the newest ``limit`` requests. The cost depends on neither their size nor the cluster's."""
-    raft = cluster.raft
     first_index = max(len(history) - limit, 0)
     newest_requests = enumerate(history[first_index:], start=history.evicted + first_index)
-    incarnations = [node.controller.state.incarnation_id for node in cluster.nodes.values()]
-    processes = hash((*incarnations, *raft.pauses, *(runner.status for runner in cluster.real_brokers.values())))
     return {
-        "revision": f"{raft.high_watermark}/{raft.epoch}/{cluster.active_id}/{processes}",
+        "revision": f"{cluster.high_watermark}/{cluster.epoch}/{cluster.active_id}/{cluster.process_revision}",
         "evicted_requests": history.evicted,
         "requests": [_summarize_request(offset, request) for offset, request in newest_requests],
     }
 
 
-async def summarize_topics(cluster: Cluster, contains: str, limit: int) -> TopicListShape:
+async def summarize_topics(cluster: BaseCluster, contains: str, limit: int) -> TopicListShape:
     """Summarize the first ``limit`` topics whose names contain that text."""
-    topics = cluster.state.committed.topics
+    topics = cluster.committed.topics
     names = [name for name in topics.names_from("") if contains in name]
     listed_topics = filter(None, map(topics.find, names[:limit]))
     summaries = (topic.derive(_summarize_topic, argument=None) for topic in listed_topics)
@@ -252,10 +249,9 @@ def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str
     return schema_set.explain_request(frame).to_json()
 
 
-def record_shapes(cluster: Cluster, offset: int, record_type: str | None = None) -> Iterator[RecordShape]:
+def record_shapes(cluster: BaseCluster, offset: int, record_type: str | None = None) -> Iterator[RecordShape]:
     """Yield the committed records of that type from that offset on, as far as the log still has them."""
-    log = cluster.raft.log
-    for batch in log.between(log.batch_start(offset), cluster.raft.high_watermark):
+    for batch in cluster.list_batches(offset):
         for record_offset, record in enumerate(batch.records, batch.base_offset):
             if record_offset >= offset and record_type in (None, record.message.NAME):
                 data = _convert_record(record.message, record.version)
@@ -268,11 +264,11 @@ def _convert_record(message: Message, version: int) -> Mapping[str, Any]:
     return data
 
 
-async def stream_state(cluster: Cluster, types: Collection[str] | None = None) -> StateShape:
+async def stream_state(cluster: BaseCluster, types: Collection[str] | None = None) -> StateShape:
     """Return the cluster's current state, with iterators that convert the records as they are read."""
     # Both are copied before the first checkpoint, so that they show the same moment.
     state = _build_state(cluster, metadata={})
-    image = cluster.state.committed.clone()
+    image = cluster.committed.clone()
     records = image.records() if types is None else image.records_of_types(types)
     messages = await collect_paced(records)
     return {**state, "metadata": _convert_by_type(image, messages)}
@@ -296,19 +292,19 @@ def _convert_by_type(image: Image, messages: Iterable[Message]) -> dict[str, Any
     return {name: convert(name, records) for name, records in by_type.items()}
 
 
-def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
-    running = cluster.nodes
+def _build_state(cluster: BaseCluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
+    running = cluster.running_ids
     roles_by_id = {node.node_id: sorted(node.roles) for node in cluster.plan.nodes}
     return {
         "active_id": cluster.active_id,
-        "epoch": cluster.raft.epoch,
+        "epoch": cluster.epoch,
         "nodes": [
             {
                 "id": node_id,
                 "roles": list(roles_by_id[node_id]),
                 "address": str(address),
                 "runs": node_id in running,
-                "paused": node_id in cluster.raft.pauses,
+                "paused": node_id in cluster.paused_ids,
             }
             for node_id, address in cluster.addresses(kind=None).items()
         ],
@@ -320,6 +316,6 @@ def _build_state(cluster: Cluster, metadata: Mapping[str, list[Mapping[str, Any]
             }
             for node_id, runner in cluster.real_brokers.items()
         ],
-        "voters": sorted(cluster.state.voter_ids),
+        "voters": sorted(cluster.voter_ids),
         "metadata": metadata,
     }

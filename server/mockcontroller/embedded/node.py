@@ -11,15 +11,14 @@ from mockcontroller.embedded.handle import _Handle
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.messages import RegisterControllerRecord
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.addresses import Address
-    from mockcontroller.controller.controller import Controller
     from mockcontroller.embedded.portal import Portal
     from mockcontroller.embedded.request_history import ReceivedRequests
-    from mockcontroller.node.cluster import Cluster
+    from mockcontroller.node.base_cluster import BaseCluster
     from mockcontroller.state.committer import HeldCommitter
-    from mockcontroller.state.node import NodeState
 
 
 def bootstrap_server_of(addresses: Iterable[Address]) -> str:
@@ -30,25 +29,26 @@ def bootstrap_server_of(addresses: Iterable[Address]) -> str:
     return bootstrap_servers
 
 
-def list_registrations(state: NodeState) -> Mapping[int, RegisterControllerRecord]:
-    """Return the records of a node's committed controller registrations."""
-    return {node_id: registration.record() for node_id, registration in state.committed.registrations.items()}
+def list_registrations(image: Image) -> Mapping[int, RegisterControllerRecord]:
+    """Return the records of an image's controller registrations."""
+    return {node_id: registration.record() for node_id, registration in image.registrations.items()}
 
 
-def list_records(state: NodeState) -> list[Message]:
-    """Return a node's committed records."""
-    batches = state.raft.log.between(0, state.committed.end_offset)
+def list_records(cluster: BaseCluster, image: Image) -> list[Message]:
+    """Return the records of the cluster's log that an image has."""
+    batches = [batch for batch in cluster.list_batches(0) if batch.end_offset <= image.end_offset]
     return [record.message for batch in batches for record in batch.records]
 
 
 class MockNode(_Handle):
     """A running mock controller. The code that started it may call its methods at any time."""
 
-    def __init__(self, cluster: Cluster, node_id: int, received: ReceivedRequests, in_its_run: Portal) -> None:
+    def __init__(self, cluster: BaseCluster, node_id: int, received: ReceivedRequests, in_its_run: Portal) -> None:
         """Create the handle of a running node. ``in_its_run`` calls a function in the node's trio run."""
         super().__init__(cluster, in_its_run, node_id if cluster.plan.several else None)
         self._store = cluster.plan.store
-        self._node = cluster.nodes[node_id]
+        self._config = cluster.plan.get_node(node_id)
+        self._node = None if self.real_nodes else self.cluster.nodes[node_id]
         self._first_address = cluster.addresses(kind=None)[node_id]
         self._received = received
 
@@ -66,7 +66,7 @@ class MockNode(_Handle):
     @property
     def roles(self) -> frozenset[str]:
         """The node's ``process.roles``: ``controller``, ``broker`` or both."""
-        return self._node.config.roles
+        return self._config.roles
 
     @property
     def bootstrap(self) -> str:
@@ -83,7 +83,7 @@ class MockNode(_Handle):
         These are the ``real_brokers``, or else the node's own broker listener. Raises LookupError without either.
         """
         addresses = self._cluster.list_bootstrap_servers(self.node_id)
-        if not addresses and self._node.config.values["roles"] is not None and "broker" not in self.roles:
+        if not addresses and self._config.values["roles"] is not None and "broker" not in self.roles:
             raise LookupError(f"node {self.node_id} has only the controller role, so it has no broker listener")
         return bootstrap_server_of(addresses)
 
@@ -100,12 +100,12 @@ class MockNode(_Handle):
     @property
     def cluster_id(self) -> str:
         """The id of the cluster: 22 characters of URL-safe base64, unless an option gave another text."""
-        return self._node.cluster_id
+        return self._cluster.cluster_id
 
     @property
     def node_id(self) -> int:
         """The id of the simulated node."""
-        return self._node.config.node_id
+        return self._config.node_id
 
     @property
     def received(self) -> ReceivedRequests:
@@ -118,23 +118,24 @@ class MockNode(_Handle):
     @property
     def registrations(self) -> Mapping[int, RegisterControllerRecord]:
         """The records of the committed controller registrations, by id in ascending order."""
-        state = self._find_controller().state
-        return self._portal(lambda: list_registrations(state))
+        return self._portal(lambda: list_registrations(self._find_image()))
 
     @property
     def records(self) -> list[Message]:
         """Every committed record of the metadata log, in order. Control records are among them."""
-        state = self._find_controller().state
-        return self._portal(lambda: list_records(state))
+        return self._portal(lambda: list_records(self._cluster, self._find_image()))
 
-    def _find_controller(self) -> Controller:
-        """Return the node's controller, which a restart replaces."""
-        self._node = self._portal(lambda: self._cluster.nodes.get(self.node_id, self._node))
-        return self._node.controller
+    def _find_image(self) -> Image:
+        """Return the node's committed metadata. A real node's is not visible, so that of its quorum stands for it."""
+        if self._node is None:
+            return self._cluster.committed
+        # A restart replaces the node.
+        self._node = self.cluster.nodes.get(self.node_id, self._node)
+        return self._node.controller.state.committed
 
     def clear(self) -> None:
         """Forget the requests received. The cluster's state stays. For a fresh state, start a new mock."""
-        self._received.reset(self._cluster.raft.high_watermark)
+        self._received.reset(self._cluster.high_watermark)
 
     def hold_commits(self) -> None:
         """Stop committing. Writes then wait, and so do their responses."""

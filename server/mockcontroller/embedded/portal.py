@@ -28,15 +28,16 @@ def run_in_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Await
 
     ``start`` gets a nursery of that run, and starts there what the block uses.
     """
-    started: Future[tuple[T, Callable[[], None]]] = Future()
+    started: Future[T] = Future()
     ended: Future[None] = Future()
+    canceller: Future[Callable[[], None]] = Future()
 
     async def run() -> None:
         token = trio.lowlevel.current_trio_token()
         with unwrap_exception_group():
             async with trio.open_nursery() as nursery:
-                mock = await start(nursery, token)
-                started.set_result((mock, lambda: token.run_sync_soon(nursery.cancel_scope.cancel)))
+                canceller.set_result(lambda: token.run_sync_soon(nursery.cancel_scope.cancel))
+                started.set_result(await start(nursery, token))
                 await trio.sleep_forever()
 
     def run_trio() -> None:
@@ -53,13 +54,14 @@ def run_in_thread(start: Callable[[trio.Nursery, trio.lowlevel.TrioToken], Await
     # A daemon, so that a test run that is killed in the middle of a block does end.
     worker = threading.Thread(target=run_trio, name="mock-controller", daemon=True)
     worker.start()
-    mock, stop = started.result()
     try:
-        yield mock
+        # A start of real nodes takes seconds, in which Ctrl-C must end it too.
+        yield started.result()
     finally:
-        with contextlib.suppress(trio.RunFinishedError):
-            stop()
-        worker.join()
+        if canceller.done():
+            with contextlib.suppress(trio.RunFinishedError):
+                canceller.result()()
+            worker.join()
     # Only after the block: an error of the mock must not hide one of the code that uses it.
     ended.result()
 

@@ -21,7 +21,8 @@ free port. These errors may be raised:
 * ``DirectoryError`` if a directory can't be used.
 * ``ClientError`` if the cluster of ``from_controller`` can't be read.
 * OSError if the address can't be listened on.
-* ``RealBrokerError`` if ``real_brokers`` do not start.
+* ``RealBrokerError`` if ``real_brokers`` do not start, and ``RealNodeError`` if ``real_nodes`` do not.
+* ``MockOnlyError`` for an option that ``real_nodes`` cannot have.
 """
 
 from __future__ import annotations
@@ -63,6 +64,8 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``proxy_brokers``: put a listener of the mock in front of each real broker, so that faults and the request history
       cover all client requests
     * ``real_broker_property`` [ID:]NAME=VALUE: a server property of all real brokers, or of the one with that id
+    * ``real_nodes``: run every node as a process of Apache Kafka
+    * ``kafka_home`` DIR: an extracted build of Kafka for --real-nodes
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate
@@ -170,6 +173,8 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``proxy_brokers``: put a listener of the mock in front of each real broker, so that faults and the request history
       cover all client requests
     * ``real_broker_property`` [ID:]NAME=VALUE: a server property of all real brokers, or of the one with that id
+    * ``real_nodes``: run every node as a process of Apache Kafka
+    * ``kafka_home`` DIR: an extracted build of Kafka for --real-nodes
     * ``config`` FILE: a node's server.properties
     * ``override`` NAME=VALUE: override a property of --config
     * ``tls`` auto: enable TLS with a generated certificate

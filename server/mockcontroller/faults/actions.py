@@ -24,6 +24,7 @@ from mockcontroller.faults.response_edits import edit_response
 from mockcontroller.faults.response_faults import apply_response_fault
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.sets import SchemaSet
     from mockcontroller.faults.fault import Fault
     from mockcontroller.state.committer import HeldCommitter
@@ -44,6 +45,8 @@ class Quorum(Protocol):
 
     @property
     def active_id(self) -> int: ...
+    @property
+    def committed(self) -> Image: ...
     @property
     def state(self) -> NodeState: ...
     async def elect(self, node_id: int) -> None: ...
@@ -122,7 +125,7 @@ class FaultActions:
             # Imported late, since few faults need the broker's view of the metadata.
             from mockcontroller.faults.current_leaders import add_current_leaders
 
-            add_current_leaders(reply.body, code, context, self._quorum.state, self._controller.node_id)
+            add_current_leaders(reply.body, code, context, self._quorum, self._controller.node_id)
         return reply
 
     async def _respond_with_error(self, fault: Fault, context: RequestContext, code: ErrorCode, message: str) -> Reply:

@@ -11,13 +11,13 @@ from mockcontroller.decisions.partitions.change_builder import NO_LEADER
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topics
     from mockcontroller.exchange.requests import RequestContext
-    from mockcontroller.state.node import NodeState
+    from mockcontroller.faults.actions import Quorum
 
 
-def add_current_leaders(response: Any, code: int, context: RequestContext, state: NodeState, broker_id: int) -> None:
+def add_current_leaders(response: Any, code: int, context: RequestContext, quorum: Quorum, broker_id: int) -> None:
     """Complete the response of the broker ``broker_id``, for the partitions that have the injected error ``code``."""
     request = context.request
-    image = state.committed if context.stale_image is None else context.stale_image
+    image = quorum.committed if context.stale_image is None else context.stale_image
     leader_ids = _set_leaders(response, request.api_key, code, image.topics)
 
     # A follower takes addresses from the metadata log.
@@ -27,7 +27,9 @@ def add_current_leaders(response: Any, code: int, context: RequestContext, state
 
     # A proxied broker registers the addresses of its proxy, so the client stays within the reach of faults.
     registration = image.brokers.get(broker_id)
-    own_endpoints = registration.endpoints if registration else state.raft.broker_state.endpoints.get(broker_id, ())
+    own_endpoints = (
+        registration.endpoints if registration else quorum.state.raft.broker_state.endpoints.get(broker_id, ())
+    )
     listener = next((endpoint for endpoint in own_endpoints if endpoint.name == context.client.listener), None)
     listed_ids = {endpoint.node_id for endpoint in response.node_endpoints}
     for leader_id in sorted(leader_ids - listed_ids):

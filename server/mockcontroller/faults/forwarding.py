@@ -18,7 +18,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import Request
 from mockcontroller.controller.forwarding import build_disconnection, build_envelope, open_envelope
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
-from mockcontroller.faults.actions import FaultActions, Quorum
+from mockcontroller.faults.actions import FaultActions, Quorum, Responder
 from mockcontroller.faults.envelopes import apply_inside_envelope
 from mockcontroller.faults.injector import build_layer, record_hit
 from mockcontroller.faults.routes import Route
@@ -28,6 +28,7 @@ from mockcontroller.logs.formatters import flush_requests, request_log
 
 if TYPE_CHECKING:
     from mockcontroller.decisions.results import ForwardedRequest
+    from mockcontroller.faults.fault import Fault
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.state.member import Member
     from mockcontroller.state.node import NodeState
@@ -63,6 +64,32 @@ class _Leader:
         return Reply(self._forwarded.wrap(inner.body, inner.version), _ENVELOPE_VERSION, forwarded=(context, inner))
 
 
+async def inject_into_envelope(
+    faults: FaultRegistry,
+    quorum: Quorum,
+    broker_id: int,
+    controller: Responder,
+    envelope: RequestContext,
+    forwarded: ForwardedRequest,
+) -> tuple[Fault, Reply] | None:
+    """Apply the fault that a broker's Envelope or the request in it triggers, and return it with the response.
+
+    ``controller`` must respond to both requests. Without such a fault, it gets neither, and the result is ``None``.
+    """
+    route = Route.FROM_SAME_NODE if broker_id == controller.node_id else Route.FROM_OTHER_NODE
+    layers = [build_layer(controller, envelope, route), build_layer(controller, forwarded.context, route)]
+    trigger = faults.find_trigger(layers)
+    if trigger is None:
+        return None
+
+    fault, matched_request = trigger
+    record_hit(fault, matched_request)
+    actions = FaultActions(controller, quorum)
+    if matched_request is layers[0].request:
+        return fault, await actions.apply(fault, envelope)
+    return fault, await apply_inside_envelope(actions, fault, forwarded, _ENVELOPE_VERSION)
+
+
 class ForwardingInjector:
     """Injects faults into the requests that the mock brokers of one cluster forward."""
 
@@ -81,22 +108,13 @@ class ForwardingInjector:
         if connection in self._mutes:
             await self._mutes[connection].wait()
 
-        forwarded = describe_enveloped(broker, context)
+        forwarded = describe_enveloped(broker.schema_set, context)
         leader = _Leader(broker, member, forwarded)
         envelope = _build_envelope_context(broker, context)
-        route = Route.FROM_SAME_NODE if broker.node_id == member.node_id else Route.FROM_OTHER_NODE
-        layers = [build_layer(leader, envelope, route), build_layer(leader, context, route)]
-        trigger = self._faults.find_trigger(layers)
-        if trigger is None:
+        result = await inject_into_envelope(self._faults, self._quorum, broker.node_id, leader, envelope, forwarded)
+        if result is None:
             return await leader.answer(context)
-
-        fault, matched_request = trigger
-        record_hit(fault, matched_request)
-        actions = FaultActions(leader, self._quorum)
-        if matched_request is layers[0].request:
-            reply = await actions.apply(fault, envelope)
-        else:
-            reply = await apply_inside_envelope(actions, fault, forwarded, _ENVELOPE_VERSION)
+        fault, reply = result
         _log_exchange(envelope, reply)
 
         if isinstance(reply, FaultyResponse) and reply.reason:

@@ -16,7 +16,7 @@ from mockcontroller.options.api_names import api_keys
 if TYPE_CHECKING:
     from mockcontroller.faults.fault import Fault
 
-_CONTROLLER_ONLY_APIS = frozenset(
+CONTROLLER_ONLY_APIS = frozenset(
     key for key, api in release_facts(RELEASES[-1]).apis.items() if "broker" not in api.listeners
 )
 
@@ -50,7 +50,7 @@ class Route(enum.Enum):
             case Route.FORWARDED:
                 return names_node or needs_controller
             case Route.INTERNAL:
-                return names_node or api_keys().get(fault["api"]) in _CONTROLLER_ONLY_APIS
+                return names_node or api_keys().get(fault["api"]) in CONTROLLER_ONLY_APIS
             case Route.FROM_OTHER_NODE:
                 return names_node or fault["api"] == "Envelope"
             case Route.FROM_SAME_NODE:

@@ -25,6 +25,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES, Request, peek, with_length
 from kafkaproto.protocol.prefixes import decode_versioned
+from kafkaproto.sets import SchemaSet
 from mockcontroller.broker_role.forwarding import EMPTY_VERSION_RANGE, FORWARDED, is_not_leader_response
 from mockcontroller.decisions.results import ControllerResult, ForwardedRequest
 from mockcontroller.exchange.api_error import ApiError
@@ -67,17 +68,17 @@ def _unwrap(node: NodeState, context: RequestContext) -> ControllerResult | Forw
         return ControllerResult.reject(EnvelopeResponse(error_code=int(error.code)))
 
     client = context.client._replace(principal=principal, host=host, forwarded=True)
-    return describe_enveloped(node, RequestContext(request, client))
+    return describe_enveloped(node.schema_set, RequestContext(request, client))
 
 
-def describe_enveloped(node: NodeState, inner: RequestContext) -> ForwardedRequest:
+def describe_enveloped(schema_set: SchemaSet, inner: RequestContext) -> ForwardedRequest:
     """Return the request from inside an Envelope, with the function that puts its response into the Envelope's."""
 
     def wrap(body: Message, version: int) -> Message:
         if is_not_leader_response(body):
             return EnvelopeResponse(error_code=int(ErrorCode.NOT_CONTROLLER))
         fit_error_messages(body)
-        frame = node.schema_set.encode_response(body, version, correlation_id=inner.request.correlation_id)
+        frame = schema_set.encode_response(body, version, correlation_id=inner.request.correlation_id)
         return EnvelopeResponse(response_data=frame[LENGTH_BYTES:])
 
     return ForwardedRequest(inner, wrap)

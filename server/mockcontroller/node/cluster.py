@@ -23,48 +23,35 @@ from mockcontroller.node.ports import close_listeners, listen_for_each
 if TYPE_CHECKING:
     from kafkaproto.sets import SchemaSet
     from mockcontroller.exchange.requests import RequestContext
-    from mockcontroller.faults.registry import FaultRegistry
-    from mockcontroller.node.cluster_faults import ClusterFaults
+    from mockcontroller.node.base_cluster import BaseCluster
+    from mockcontroller.node.cluster_faults import MockFaults
     from mockcontroller.node.plan import Plan
-    from mockcontroller.node.real_brokers.brokers import RealBrokers
-    from mockcontroller.node.real_brokers.leadership import BrokerLeadership
+
+
+def create_cluster(plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None = None) -> BaseCluster:
+    """Return the cluster for a plan, whose nodes are mock ones or real ones."""
+    if plan.real_nodes is None:
+        return Cluster(plan, on_request=on_request)
+    from mockcontroller.node.real_nodes.cluster import RealCluster
+
+    return RealCluster(plan, on_request)
 
 
 class Cluster(ClusterNodes):
     """Starts, resets, forks and stops all nodes of one quorum together. A cluster can be started once.
-
-    ``on_request`` receives the id of the receiving node and each request, before the controller does.
 
     Most mocks need no faults, restarts or brokers, so those modules are imported on first use.
     """
 
     def __init__(self, plan: Plan, *, on_request: Callable[[int, RequestContext], None] | None = None) -> None:
         super().__init__(plan, on_request)
-        self._initial_plan = plan
-        self.client_files: Mapping[str, str] = {}
-        """The paths of ``ca_file`` and ``client_properties``, if there are any."""
-        self._on_request = on_request
-        self._faults: ClusterFaults | None = None
-        self._nursery: trio.Nursery | None = None
-        self._ended = trio.Event()
         self._restore_initial_faults()
 
     @property
     def ready_facts(self) -> dict[str, object]:
-        """The fields of the ready line."""
-        fields: dict[str, object] = {
-            "bootstrap_controller": ",".join(map(str, self.addresses().values())),
-            "cluster_id": self.cluster_id,
-            "node_id": self.active_id,
-            **self.client_files,
-        }
-        servers = self.list_bootstrap_servers()
-        if servers:
-            fields["bootstrap_server"] = ",".join(map(str, servers))
+        fields = super().ready_facts
         if self._real_brokers is not None:
             fields["broker_logs"] = {str(broker.node_id): str(broker.log_file) for broker in self._real_brokers.brokers}
-        if self.plan.several:
-            fields["nodes"] = {str(node_id): str(address) for node_id, address in self.addresses(kind=None).items()}
         return fields
 
     @property
@@ -72,46 +59,11 @@ class Cluster(ClusterNodes):
         """The messages of an arbitrary node's listeners, which include those of ``--overlay``."""
         return self._running.latest.handler.schema_set
 
-    @property
-    def leadership(self) -> BrokerLeadership:
-        """The partition leaders and coordinators of the real brokers. Raises `ClusterStateError` without any."""
-        return self._require_real_brokers().leadership
-
-    @property
-    def nursery(self) -> trio.Nursery:
-        """The nursery that the cluster was started in. Raises ``trio.RunFinishedError`` once the cluster has ended."""
-        assert self._nursery is not None, "start the cluster first"
-        if self._ended.is_set():
-            raise trio.RunFinishedError("the cluster has ended")
-        return self._nursery
-
     def list_bootstrap_servers(self, node_id: int | None = None) -> list[Address]:
         """Return the addresses of the real brokers, or else of the broker listener of that node or of all nodes."""
         if self._real_brokers is not None:
             return [Address(broker.host, broker.port) for broker in self._real_brokers.brokers]
-        return [address for owner_id, address in self.addresses("broker").items() if node_id in (None, owner_id)]
-
-    @property
-    def faults(self) -> FaultRegistry:
-        """The active faults of all nodes."""
-        return self._get_cluster_faults().registry
-
-    def report_request(self, node_id: int, context: RequestContext) -> None:
-        """Report a request to ``on_request``."""
-        if self._on_request is not None:
-            self._on_request(node_id, context)
-
-    def take_failed_faults(self) -> list[str]:
-        """Describe the required faults that failed since the last call, each with the reason."""
-        if self._faults is None:
-            return []
-        return self._faults.take_failed()
-
-    def take_unmet_faults(self) -> list[str]:
-        """Remove the required faults that never triggered, and describe them."""
-        if self._faults is None:
-            return []
-        return self._faults.take_untriggered()
+        return super().list_bootstrap_servers(node_id)
 
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Start in a nursery, and run there until `stop`. Returns once clients can connect to every node.
@@ -132,22 +84,6 @@ class Cluster(ClusterNodes):
         with contextlib.nullcontext() if self.plan.store is None else self.plan.store.guard_start():
             await nursery.start(self._run, open_listeners)
         await self._start_real_brokers(nursery)
-
-    def stop(self) -> None:
-        """Stop every node, as `Node.stop` does. May be called more than once."""
-        self._stopping.set()
-        self.changes.notify()
-
-    async def roll(self) -> None:
-        """Restart the real brokers, one at a time. Raises `ClusterStateError` without any."""
-        await self._require_real_brokers().roll()
-
-    def check_resettable(self) -> None:
-        """Raise `ClusterStateError` if part of the state is outside this process."""
-        if self.plan.store is not None and self.plan.store.disk_log is not None:
-            raise ClusterStateError("a log in a --data-dir can't be reset")
-        if self.plan.real_brokers is not None:
-            raise ClusterStateError("a cluster with real brokers cannot be reset; start a new one")
 
     async def reset(self) -> None:
         """Restore the initial state, with the same addresses and cluster id.
@@ -184,16 +120,10 @@ class Cluster(ClusterNodes):
             cluster_id = uuid_to_text(random_uuid(self._random)) if new_cluster_id else self.cluster_id
             return plan_fork(self, cluster_id, frozenset(self._ports.advertised))
 
-    def _get_cluster_faults(self) -> ClusterFaults:
-        if self._faults is None:
-            from mockcontroller.node.cluster_faults import ClusterFaults
+    def _create_faults(self) -> MockFaults:
+        from mockcontroller.node.cluster_faults import MockFaults
 
-            self._faults = ClusterFaults(self, on_trigger=self.changes.notify)
-        return self._faults
-
-    def _restore_initial_faults(self) -> None:
-        if self._faults is not None or self.plan.faults:
-            self._get_cluster_faults().restore_initial_faults()
+        return MockFaults(self)
 
     def _on_node_built(self) -> None:
         if self._faults is not None and self._faults.registry:
@@ -313,15 +243,8 @@ class Cluster(ClusterNodes):
             await self._real_brokers.start(nursery)
             await self._create_replicated_topics()
         except BaseException:
-            self.stop()
-            with trio.CancelScope(shield=True):
-                await self._ended.wait()
+            await self._stop_and_wait()
             raise
-
-    def _require_real_brokers(self) -> RealBrokers:
-        if self._real_brokers is None:
-            raise ClusterStateError("the mock has no real brokers; start it with --real-brokers")
-        return self._real_brokers
 
     async def _stop_real_brokers(self) -> None:
         if self._real_brokers is not None:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 from collections import ChainMap
-from collections.abc import Callable
 from functools import cached_property
 from typing import TYPE_CHECKING, Any
 
@@ -15,30 +14,62 @@ from mockcontroller.faults.routes import Route
 
 if TYPE_CHECKING:
     from mockcontroller.faults.forwarding import ForwardingInjector
+    from mockcontroller.node.base_cluster import BaseCluster
     from mockcontroller.node.cluster import Cluster
 
 logger = logging.getLogger("mockcontroller.faults")
 
 
 class ClusterFaults:
-    """Validates the faults of one cluster, and routes its requests through an injector while there are any.
+    """Keeps and validates the faults of one cluster."""
 
-    ``on_trigger`` is called each time that a fault triggers.
-    """
-
-    def __init__(self, cluster: Cluster, *, on_trigger: Callable[[], None]) -> None:
+    def __init__(self, cluster: BaseCluster) -> None:
         self._cluster = cluster
         real_brokers = cluster.plan.real_brokers
         real_broker_ids = () if real_brokers is None else real_brokers.node_ids
         # This view follows the nodes that are added and deleted.
         node_ids = ChainMap[int, Any](dict.fromkeys(real_broker_ids), cluster.listeners)
-        self.registry = FaultRegistry(node_ids, changed=self.route_requests, hit=on_trigger, prepare=self._prepare)
+        self.registry = FaultRegistry(
+            node_ids, changed=self.route_requests, hit=cluster.changes.notify, prepare=self._prepare
+        )
 
     def restore_initial_faults(self) -> None:
         """Replace the active faults with those of ``--fault``."""
         self.registry.clear()
         for parameters in self._cluster.plan.faults:
             self.registry.add(Fault(parameters))
+
+    def route_requests(self) -> None:
+        """React to a change of the faults. A proxy looks them up at each request, and needs nothing."""
+
+    def take_failed(self) -> list[str]:
+        """Describe the required faults that failed since the last call, each with the reason."""
+        return [f"{fault} ({fault.failure})" for fault in self.registry.take_failed()]
+
+    def take_untriggered(self) -> list[str]:
+        """Remove the required faults that never triggered, and describe each with its warning, if it has one."""
+        descriptions = []
+        for fault in self.registry.take_unmet():
+            if fault.warning is None:
+                descriptions.append(str(fault))
+            else:
+                descriptions.append(f"{fault} ({fault.warning})")
+        return descriptions
+
+    def _prepare(self, fault: Fault) -> None:
+        """Validate a new fault against the cluster, and give it access to the metadata that it needs."""
+        cluster = self._cluster
+        cluster.plan.check_fault(fault.parameters)
+        fault.warning = cluster.plan.describe_fault_reach().find_warning(fault.parameters)
+        if fault.warning is not None:
+            logger.warning("the fault %s may not reach its requests: %s", fault, fault.warning)
+        fault.find_topic = lambda topic_id: cluster.committed.topics.get(uuid_from_text(topic_id))
+
+
+class MockFaults(ClusterFaults):
+    """Routes the requests of mock nodes through an injector while there are any faults."""
+
+    _cluster: Cluster
 
     def route_requests(self) -> None:
         """Route each node's requests through an injector if there are faults, and directly to its handler if not."""
@@ -67,28 +98,9 @@ class ClusterFaults:
 
         return ForwardingInjector(self.registry, self._cluster)
 
-    def take_failed(self) -> list[str]:
-        """Describe the required faults that failed since the last call, each with the reason."""
-        return [f"{fault} ({fault.failure})" for fault in self.registry.take_failed()]
-
-    def take_untriggered(self) -> list[str]:
-        """Remove the required faults that never triggered, and describe each with its warning, if it has one."""
-        descriptions = []
-        for fault in self.registry.take_unmet():
-            if fault.warning is None:
-                descriptions.append(str(fault))
-            else:
-                descriptions.append(f"{fault} ({fault.warning})")
-        return descriptions
-
     def _prepare(self, fault: Fault) -> None:
-        """Validate a new fault against the cluster, and give it access to the metadata that it needs."""
+        super()._prepare(fault)
         cluster = self._cluster
-        cluster.plan.check_fault(fault.parameters)
-        fault.warning = cluster.plan.describe_fault_reach().find_warning(fault.parameters)
-        if fault.warning is not None:
-            logger.warning("the fault %s may not reach its requests: %s", fault, fault.warning)
-        fault.find_topic = lambda topic_id: cluster.state.committed.topics.get(uuid_from_text(topic_id))
         # Before the nodes run there is no metadata to freeze. The fault then takes it at its first request.
         if fault["lag"] and cluster.raft.members:
             fault.image = cluster.state.committed.clone()

@@ -10,50 +10,42 @@ quorum, so each turn ends.
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Mapping, Sequence
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING
 
 import trio
 
-from kafkaproto.protocol.addresses import Address
+from mockcontroller.node.base_cluster import BaseCluster
 from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.node import derive_seed
 from mockcontroller.node.node_life import Action, NodeLife
-from mockcontroller.node.notifier import Notifier
 from mockcontroller.node.ports import ListenError, NodePorts, close_listeners, hold_ports
 from mockcontroller.node.quorum_wait import QuorumWait
 from mockcontroller.node.running_nodes import RunningNodes
-from mockcontroller.options.listener_config import loopback_of
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
+    from kafkaproto.kraft.metadata.log import Batch
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.listener.server import OpenListener
     from mockcontroller.node.node import Node
     from mockcontroller.node.plan import Plan
-    from mockcontroller.node.real_brokers.brokers import RealBrokers
-    from mockcontroller.node.real_brokers.runner import BrokerRunner
-    from mockcontroller.options.listener_config import ListenerKind
     from mockcontroller.state.committer import HeldCommitter
     from mockcontroller.state.node import NodeState
     from mockcontroller.state.raft import Raft
 
 
-class ClusterNodes:
+class ClusterNodes(BaseCluster):
     """The nodes of a `Cluster`. An action raises `ClusterStateError` if the node's state does not permit it."""
 
-    plan: Plan
-    """The plan, with the release and properties that each node last started with."""
     raft: Raft
     _random: Random
     """The source of the ids of new log directories and of forks."""
 
     def __init__(self, plan: Plan, on_request: Callable[[int, RequestContext], None] | None) -> None:
-        self.changes = Notifier()
-        """The notifier of each commit, election and triggered fault."""
-        self.listeners = {node.node_id: plan.listeners_of(node) for node in plan.nodes}
-        """The listeners of each node, killed ones included. Once the cluster runs, they have their bound ports."""
+        super().__init__(plan, on_request)
         self._ports = NodePorts()
         self._files = contextlib.ExitStack()
         self._running = RunningNodes(plan, on_request=on_request, on_hold=self.changes.notify)
@@ -61,10 +53,8 @@ class ClusterNodes:
         self._membership_lock = trio.Lock()
         """Keeps `add` and a fork waiting while an action has the turns of all nodes."""
         self._holds_commits = False
-        self._real_brokers: RealBrokers | None = None
         self._node_nursery: trio.Nursery | None = None
         """The nursery of the nodes' tasks, for as long as it takes new ones."""
-        self._stopping = trio.Event()
         self._begin(plan)
 
     @property
@@ -83,23 +73,42 @@ class ClusterNodes:
         return self._running.by_id
 
     @property
-    def real_brokers(self) -> Mapping[int, BrokerRunner]:
-        """The brokers of ``--real-brokers`` by id, including those that are down."""
-        return {} if self._real_brokers is None else self._real_brokers.runners
+    def committed(self) -> Image:
+        return self.state.committed
+
+    @property
+    def high_watermark(self) -> int:
+        return self.raft.high_watermark
+
+    @property
+    def epoch(self) -> int:
+        return self.raft.epoch
+
+    @property
+    def voter_ids(self) -> Collection[int]:
+        return self.state.voter_ids
+
+    @property
+    def running_ids(self) -> Collection[int]:
+        return self.nodes
+
+    @property
+    def paused_ids(self) -> Collection[int]:
+        return self.raft.pauses
+
+    @property
+    def process_revision(self) -> int:
+        incarnations = [node.controller.state.incarnation_id for node in self.nodes.values()]
+        return hash((*incarnations, *self.paused_ids, *(runner.status for runner in self.real_brokers.values())))
+
+    def list_batches(self, offset: int) -> Sequence[Batch]:
+        log = self.raft.log
+        return log.between(log.batch_start(offset), self.raft.high_watermark)
 
     @property
     def active_id(self) -> int:
         """The leader's id, or -1 if there is no leader. It may be a voter that was never started."""
         return self.raft.leader_id
-
-    def addresses(self, kind: ListenerKind | None = "controller") -> dict[int, Address]:
-        """Return the local address of each node's first listener of a kind or of any, killed nodes included."""
-        addresses = {}
-        for node_id, listeners in self.listeners.items():
-            matching = [listener for listener in listeners if kind in (None, listener.kind)]
-            if matching:
-                addresses[node_id] = loopback_of(matching[0].listen)
-        return addresses
 
     def committer_of(self, node_id: int) -> HeldCommitter:
         """Return the committer that can hold or fail a node's commits."""
@@ -229,7 +238,7 @@ class ClusterNodes:
             if property_changes:
                 from mockcontroller.node.node_properties import change_properties
 
-                changed_plan = change_properties(self.plan, config, property_changes, self.state)
+                changed_plan = change_properties(self.plan, config, property_changes, self.committed)
             listeners = await self._listen(changed_plan, node_id)
             self.raft.broker_state.directories[node_id] = directory
             self._take_node_from(changed_plan, node_id)
@@ -239,12 +248,17 @@ class ClusterNodes:
         """Start a further node with an empty disk, given in the form of ``--nodes``, and return its id."""
         from mockcontroller.node.added_node import check_can_join, configure_node
 
-        config = configure_node(self.plan, entry, self._leader_state)
+        leader = self._leader_state
+        config = configure_node(self.plan, entry, leader.config, leader.committed, leader.voter_ids, self.cluster_id)
         node_id = config.node_id
         async with self._membership_lock:
             self._lives.setdefault(node_id, NodeLife(node_id))
         async with self._turn(node_id, Action.ADD) as life:
-            check_can_join(self.plan, config, self._leader_state)
+            if node_id in self._leader_state.voter_ids and self.raft.acknowledges(node_id):
+                raise ClusterStateError(
+                    f"cannot add: node {node_id} is a voter that runs elsewhere, or that --absent-voters up simulates"
+                )
+            check_can_join(self.plan, config, self.committed)
             changed_plan = self.plan.with_node(config)
             listeners = await self._listen(changed_plan, node_id)
             # Like a node that restarts, it has no metadata until it hears from a leader.
@@ -264,11 +278,7 @@ class ClusterNodes:
         from mockcontroller.node.log_directory import create_directory
 
         async with self._turn(node_id, Action.DELETE) as life:
-            plan = self.plan.remove_node(node_id)
-            if not any(node.is_controller for node in plan.nodes):
-                raise ClusterStateError(f"cannot delete: node {node_id} is the last controller, and has the only log")
-            self.plan = plan
-            del self.listeners[node_id]
+            self._remove_from_plan(node_id)
             self.raft.replace_directory(node_id)
             self.raft.broker_state.directories[node_id] = create_directory(self._random)
             life.apply(Action.DELETE)
@@ -329,10 +339,6 @@ class ClusterNodes:
             for life in self._lives.values():
                 await turns.enter_async_context(life.turn())
             yield
-
-    def _check_not_stopping(self) -> None:
-        if self._stopping.is_set():
-            raise ClusterStateError("the mock has stopped")
 
     async def _launch(self, node_id: int, listeners: Sequence[OpenListener]) -> None:
         """Start a node during its turn, and return once it accepts clients. It then owns the listeners."""
@@ -398,14 +404,6 @@ class ClusterNodes:
         life = self._lives[node_id]
         still_open = life.listeners if life.is_up and not self._stopping.is_set() else ()
         return await self._ports.listen(node_id, plan.listeners_of(plan.get_node(node_id)), still_open)
-
-    def _get_real_broker(self, node_id: int) -> BrokerRunner:
-        if node_id not in self.real_brokers:
-            broker_ids = ", ".join(map(str, self.real_brokers)) or "none"
-            raise ClusterStateError(
-                f"node {node_id!r} is not one of the real brokers ({broker_ids}), which new_port is for"
-            )
-        return self.real_brokers[node_id]
 
 
 def _explain_ineligibility(node: NodeState) -> str:

@@ -18,14 +18,14 @@ from mockcontroller.options.static_configs import canonicalize
 from mockcontroller.options.table import get_or_default
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.node import NodeConfig
-    from mockcontroller.state.node import NodeState
 
 _IDENTITY = ("node.id", "broker.id", "process.roles")
 
 
-def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str | None], state: NodeState) -> Plan:
+def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str | None], image: Image) -> Plan:
     """Return the plan in which the node has this config and these changes. ``None`` removes the node's own value.
 
     Raises `OptionError` for properties with which the node would not start, and warns of those without an effect.
@@ -34,8 +34,8 @@ def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str 
     try:
         for name, text in changes.items():
             if name == VOTERS:
-                config = _change_voters(config, text, state)
-                check_voter_list(config, plan, state)
+                config = _change_voters(config, text, image)
+                check_voter_list(config, plan, image)
             elif name in _IDENTITY:
                 _check_identity(config, name, text)
             elif name in APPLIED_OPTIONS:
@@ -50,11 +50,11 @@ def change_properties(plan: Plan, config: NodeConfig, changes: Mapping[str, str 
         raise OptionError(f"properties: {error}") from None
 
 
-def check_voter_list(config: NodeConfig, plan: Plan, state: NodeState) -> None:
+def check_voter_list(config: NodeConfig, plan: Plan, image: Image) -> None:
     """Raise `OptionError` if the node's ``controller.quorum.voters`` is impossible, or a list has a broker."""
     if config.is_controller and config.static_voters and config.node_id not in config.static_voters:
         raise OptionError(f"node {config.node_id} is a controller, so its {VOTERS} must have its own id")
-    if not config.static_voters and state.committed.quorum.kraft_version == 0 and not config.dynamic:
+    if not config.static_voters and image.quorum.kraft_version == 0 and not config.dynamic:
         raise OptionError(f"node {config.node_id} needs {VOTERS}, since the quorum is static")
     for other in plan.nodes:
         if other.node_id != config.node_id:
@@ -70,10 +70,10 @@ def _check_identity(config: NodeConfig, name: str, text: str | None) -> None:
         raise ConfigError(name, f"node {config.node_id} cannot change it; delete the node, and add another")
 
 
-def _change_voters(config: NodeConfig, text: str | None, state: NodeState) -> NodeConfig:
+def _change_voters(config: NodeConfig, text: str | None, image: Image) -> NodeConfig:
     """Return the config with this list, which is the node's voter set unless the log has one."""
     voter_ids = ids_of(text or "", VOTERS)
-    if state.committed.quorum.kraft_version > 0 or config.dynamic:
+    if image.quorum.kraft_version > 0 or config.dynamic:
         return config._replace(static_voters=voter_ids, quorum=config.quorum if voter_ids else "dynamic")
     return config._replace(static_voters=voter_ids, voters=voter_ids)
 

@@ -6,6 +6,7 @@ write a disk are imported only for ``--data-dir`` and for copies of other cluste
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
@@ -20,13 +21,14 @@ from mockcontroller.options.configs import check_replicas
 from mockcontroller.options.listeners import OF_SECURITY, build_default_broker_listener, listeners_of
 from mockcontroller.options.node import NodeConfig, Roles, ids_of
 from mockcontroller.options.scenario import warn_of_process_options, with_scenario
-from mockcontroller.options.table import OF_ONE_NODE, check, get_or_default
+from mockcontroller.options.table import OF_ONE_NODE, REAL_NODES_VARIABLE, check, get_or_default
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
     from kafkaproto.protocol.addresses import Address
     from mockcontroller.faults.reach import FaultReach
     from mockcontroller.node.real_brokers.config import RealBrokerConfig
+    from mockcontroller.node.real_nodes.config import RealNodeConfig
     from mockcontroller.options.listener_config import ListenerConfig
     from mockcontroller.security.listener_security import ListenerSecurity
     from mockcontroller.storage.store import Store
@@ -106,6 +108,8 @@ class Plan(NamedTuple):
     """The ids of the nodes that crash once all nodes have registered."""
     real_brokers: RealBrokerConfig | None = None
     """The configuration of ``--real-brokers``, or ``None`` without that option."""
+    real_nodes: RealNodeConfig | None = None
+    """The configuration of ``--real-nodes``, or ``None`` without that option."""
     holds_killed_ports: bool = False
     """Whether a killed node keeps its ports, so that a client which retries there cannot reach another cluster."""
 
@@ -192,9 +196,12 @@ class Plan(NamedTuple):
         )
 
     def check_fault(self, parameters: Mapping[str, Any]) -> None:
-        """Raise `OptionError` if the fault does not fit this mock."""
+        """Raise `OptionError` if the fault does not fit this mock, or ``MockOnlyError`` if not its real nodes."""
         from mockcontroller.faults.validation import check_fault
+        from mockcontroller.options.mock_only import check_fault_parameters
 
+        if self.real_nodes is not None:
+            check_fault_parameters(parameters)
         self.describe_fault_reach().check(parameters)
         check_fault(parameters, self.nodes, self.proxied_ids)
 
@@ -213,13 +220,19 @@ class Plan(NamedTuple):
         """Build a plan from options, named by their Python keywords.
 
         ``None`` means an omitted option. Raises ``OptionError``, ``ConfigError`` or ``TextFileError`` for invalid
-        options, ``DirectoryError`` or ``ClientError``. It blocks while it loads a log, and with ``--from-controller``
-        must be called outside trio.
+        options, ``MockOnlyError``, ``DirectoryError`` or ``ClientError``. It blocks while it loads a log, and with
+        ``--from-controller`` must be called outside trio.
         """
         explicit_options = {name: value for name, value in with_scenario(options).items() if value is not None}
         check(explicit_options)
         if options.get("scenario") is not None:
             warn_of_process_options(options["scenario"], explicit_options)
+        if explicit_options.get("real_nodes", os.environ.get(REAL_NODES_VARIABLE, "") not in ("", "0")):
+            from mockcontroller.node.real_nodes.config import plan_real_nodes
+
+            return plan_real_nodes(explicit_options, cls._build)
+        if "kafka_home" in explicit_options:
+            raise OptionError("--kafka-home requires --real-nodes")
         return cls._build(explicit_options)
 
     @classmethod
@@ -370,7 +383,11 @@ def _warn_of_ignored_overrides(options: Mapping[str, Any], listeners: Sequence[L
         return
     from mockcontroller.options.node_settings import NodeSettings, read
 
-    names = read(config=None, override=options["override"])
+    names = list(read(config=None, override=options["override"]))
+    if options.get("real_nodes"):
+        from mockcontroller.node.real_nodes.properties import is_passed_on
+
+        names = [name for name in names if not is_passed_on(name)]
     NodeSettings(options).warn_of_ignored(names, listeners, subject="--override")
 
 

@@ -110,6 +110,11 @@ def list_own_roles(nodes: str | Iterable[str]) -> list[Roles | None]:
     return [entry.roles for entry in _parse_entries(nodes)]
 
 
+def list_own_options(nodes: str | Iterable[str]) -> list[dict[str, str | bool]]:
+    """Return the options that each entry of ``--nodes`` sets, by their keywords. Raises `OptionError`."""
+    return [entry.parse_settings() for entry in _parse_entries(nodes)]
+
+
 def _parse_entries(nodes: str | Iterable[str]) -> list[_NodeEntry]:
     """Parse ``--nodes``, and check the number of nodes and that their ids are unique."""
     texts = nodes.split(",") if isinstance(nodes, str) else nodes
@@ -167,6 +172,11 @@ class _NodeEntry:
         """Whether the node has the controller role, as each node has by default."""
         return self.roles is None or "controller" in self.roles
 
+    def parse_settings(self) -> dict[str, str | bool]:
+        """Return the node's own options by their keywords."""
+        texts = {_NODE_SETTINGS[name].name: text for name, text in self.settings.items()}
+        return {name: _parse_setting_value(OPTIONS[name], text) for name, text in texts.items()}
+
     def build_config(
         self, quorum_options: Mapping[str, Any], shared_behaviour: str, shared_options: Mapping[str, Any]
     ) -> NodeConfig:
@@ -177,9 +187,7 @@ class _NodeEntry:
             # A vanilla node in a patched cluster would reject the options that are meant for the nodes beside it.
             if behaviour in ("patched", shared_behaviour) or not OPTIONS[name].of_patched:
                 options[name] = value
-        for name, text in self.settings.items():
-            option = _NODE_SETTINGS[name]
-            options[option.name] = _parse_setting_value(option, text)
+        options |= self.parse_settings()
 
         try:
             return NodeConfig.of(**options, observer=True)

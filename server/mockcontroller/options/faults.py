@@ -31,6 +31,8 @@ class FaultParameter(NamedTuple):
     default: object = None
     otherwise: str = ""
     """The description of the default in the manual."""
+    mock_only: str = ""
+    """Why real nodes cannot have the parameter, if that is so."""
 
     @property
     def spelling(self) -> str:
@@ -46,6 +48,10 @@ class FaultParameter(NamedTuple):
             return f"{self.spelling}[={self.metavar.removeprefix('[')}"
         return f"{self.name}={self.metavar}"
 
+
+NO_CHOSEN_LEADER = "real voters choose their leader"
+NO_HELD_COMMITS = "a real leader commits as soon as a majority has the records"
+_NO_LAG = "a real broker responds from its own metadata"
 
 _TABLE = (
     FaultParameter(
@@ -132,6 +138,7 @@ _TABLE = (
         read=fault_values.parse_boolean,
         annotation="bool",
         default=False,
+        mock_only=_NO_LAG,
     ),
     FaultParameter(
         "delay",
@@ -155,6 +162,7 @@ _TABLE = (
         help="before the request is handled, elect this node, or without an id the next voter",
         read=fault_values.parse_node,
         annotation="int | bool",
+        mock_only=NO_CHOSEN_LEADER,
     ),
     FaultParameter(
         "kill",
@@ -170,6 +178,7 @@ _TABLE = (
         "with NOT_CONTROLLER",
         read=fault_values.build_choice_parser("hold", "fail"),
         annotation="str",
+        mock_only=NO_HELD_COMMITS,
     ),
     FaultParameter(
         "error",
@@ -239,6 +248,7 @@ _TABLE = (
         "stale_read in Python",
         read=fault_values.parse_lag_seconds,
         annotation="float | bool",
+        mock_only=_NO_LAG,
     ),
 )
 

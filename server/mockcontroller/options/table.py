@@ -34,6 +34,9 @@ MIB = 1024 * 1024
 MAX_REAL_NODES = 16
 """The limit for real brokers and real nodes in one process, however many clusters it runs."""
 
+REAL_NODES_VARIABLE = "KAFKAPROTO_REAL_NODES"
+KAFKA_HOME_VARIABLE = "KAFKAPROTO_KAFKA_HOME"
+
 _FLAG_IN_MESSAGE = r"(?<!\S)--[a-z-]+(?![a-z-]| is spelled)"
 """Matches a flag in an error message, except in the message that explains how the flag is spelled as a keyword."""
 
@@ -124,6 +127,12 @@ class Option(NamedTuple):
     """Whether an entry of ``--nodes`` may set the option."""
     of_patched: bool = False
     """Whether the option applies only to patched nodes."""
+    mock_only: str = ""
+    """Why real nodes cannot have the option, if that is so."""
+    real_values: tuple[object, ...] = ()
+    """The values of a ``mock_only`` option that describe real nodes anyway."""
+    real_lowest: int | None = None
+    """The shortest timeout with which real nodes stay stable. They get this one instead of a shorter one."""
 
     @property
     def flag(self) -> str:
@@ -142,6 +151,13 @@ def flag(name: str) -> str:
     """Return the flag for a Python keyword, such as ``--from`` for ``from_``."""
     return "--" + name.rstrip("_").replace("_", "-")
 
+
+_NO_SECURITY = "real nodes have only PLAINTEXT listeners, on which a client and a node look the same"
+_NO_STORAGE = "real nodes start with empty disks, which are deleted at the end"
+_NO_PROPOSAL = "it simulates a proposal"
+_NO_PATCH_SETTING = "a build of Kafka has no setting for it"
+_NO_LIMIT = "it would also hit the connections between the nodes"
+_REAL_LOWEST_TIMEOUT_MS = 2_000
 
 GROUPS: Mapping[str, tuple[Option, ...]] = {
     "listeners": (
@@ -176,6 +192,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "api_versions", "API=VERSIONS,...",
             "serve only these versions of an API; VERSIONS is MIN-MAX, one version, or none to withhold the API",
             TEXTS, otherwise="those of the release", in_nodes=True,
+            mock_only="Kafka serves all versions of its release",
         ),
     ),
     "real brokers": (
@@ -185,6 +202,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             f"and authorizer, are listed in bootstrap_server, and stop with the mock; at most {MAX_REAL_NODES}; "
             "requires Java 17, and Maven for the first download",
             NUMBER, scope=Scope.SERVER, default=0, lowest=0,
+            mock_only="it puts brokers under a mock controller; give nodes the broker role instead", real_values=(0,),
         ),
         Option(
             "proxy_brokers", "",
@@ -198,6 +216,21 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "takes precedence; node.id sets their lowest id; a property that only the controller reads logs a "
             "warning; num.partitions and default.replication.factor apply only to automatically created topics",
             PROPERTIES, scope=Scope.SERVER, otherwise="none",
+        ),
+    ),
+    "real nodes": (
+        Option(
+            "real_nodes", "",
+            "run every node as a process of Apache Kafka; the nodes are stock Kafka of their releases, each behind a "
+            f"proxy for faults; at most {MAX_REAL_NODES}; whatever only the mock can do is rejected; requires Java 17, "
+            "and Maven for the first download",
+            SWITCH, scope=Scope.SERVER, default=False, otherwise=f"off, or on if {REAL_NODES_VARIABLE} is 1",
+        ),
+        Option(
+            "kafka_home", "DIR",
+            "an extracted build of Kafka for --real-nodes; it runs the nodes of its release, which becomes the "
+            "default; --behaviour patched needs it",
+            PATH, scope=Scope.SERVER, otherwise=f"{KAFKA_HOME_VARIABLE}, or else stock Kafka",
         ),
     ),
     "TLS and authentication": (
@@ -220,17 +253,20 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "the ready line has ca_file, the certificate to trust (PEM), and client_properties, a file for Kafka's "
             "tools",
             scope=Scope.SERVER, otherwise="plain text", choices=("auto",),
+            mock_only=_NO_SECURITY,
         ),
         Option(
             "tls_dir", "DIR",
             "directory that keeps the files of --tls auto; clients then trust the next mock too",
             PATH, scope=Scope.SERVER, otherwise="a temporary directory",
+            mock_only=_NO_SECURITY,
         ),
         Option(
             "sasl_user", "NAME=PASSWORD",
             "require SASL authentication and add this user; PLAIN, SCRAM-SHA-256 and SCRAM-SHA-512 are enabled; may "
             "be repeated; client_properties authenticates as the first user",
             REPEATED, scope=Scope.SERVER, otherwise="no authentication",
+            mock_only=_NO_SECURITY,
         ),
     ),
     "node identity": (
@@ -330,22 +366,26 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "how long the quorum has no leader after its leader was stopped or removed from the voters; if given, it "
             "also applies to elect and resign",
             NUMBER, otherwise="50, or less with a lower fetch timeout; 0 for elect and resign", lowest=0,
+            mock_only="a real election takes its own time",
         ),
         Option(
             "controller_quorum_fetch_timeout_ms", "N",
             "how long followers wait for a dead leader before they start an election; a leader without a majority "
             "resigns after 1.5 times that",
             NUMBER, default=2_000, lowest=1,
+            real_lowest=_REAL_LOWEST_TIMEOUT_MS,
         ),
         Option(
             "controller_socket_timeout_ms", "N",
             "how long a mock broker waits for the response to a forwarded request before it tries again",
             NUMBER, default=30_000, lowest=1,
+            real_lowest=_REAL_LOWEST_TIMEOUT_MS,
         ),
         Option(
             "observer_session_timeout_ms", "N",
             "how long DescribeQuorum lists an observer after its last fetch; Kafka has no setting for it",
             NUMBER, default=300_000, lowest=1,
+            mock_only="Kafka has no setting for it",
         ),
     ),
     "storage": (
@@ -354,6 +394,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "keep the log in this directory, in Kafka's format; a write is acknowledged once it is on disk; a "
             "restart continues the log with the ids in its meta.properties, and ignores the options for a new log",
             PATH, scope=Scope.STORAGE, otherwise="in memory",
+            mock_only=_NO_STORAGE,
         ),
         Option(
             "from_", "DIR",
@@ -365,6 +406,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "an id unknown to the cluster replaces all voters. --release defaults to the newest that supports the "
             "finalized features, and --static-voters to the voters of the last election",
             PATH, scope=Scope.STORAGE, otherwise="an empty log",
+            mock_only=_NO_STORAGE,
         ),
         Option(
             "from_controller", "HOST:PORT,...",
@@ -372,6 +414,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "bootstrap controllers, which requires CLUSTER_ACTION; below metadata.version 3.7-IV0 also pass "
             "--expect-cluster-id",
             scope=Scope.STORAGE, otherwise="an empty log",
+            mock_only=_NO_STORAGE,
         ),
         Option(
             "command_config", "FILE", "client properties for --from-controller, such as TLS and SASL settings",
@@ -416,6 +459,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "broker_session_timeout_ms", "N",
             "time without a heartbeat after which a broker is fenced; brokers send one every 2 s",
             NUMBER, default=9_000, lowest=1,
+            real_lowest=_REAL_LOWEST_TIMEOUT_MS,
         ),
         Option(
             "auto_leader_rebalance_enable", "",
@@ -449,13 +493,14 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "patched or stock Kafka; patched: with the decommission patch, which the fork has from 4.0 to 4.3, and "
             "which works from metadata.version 15 on; "
             "vanilla: as released; applies to each node of --nodes or of a scenario that names no behaviour",
-            default="patched", choices=("patched", "vanilla"),
+            default="patched", otherwise="patched, or vanilla with --real-nodes", choices=("patched", "vanilla"),
         ),
         Option(
             "encoding", "A+G|A",
             "how a registration is decommissioned; A: add the marker; A+G: also widen its feature ranges, for "
             "unpatched nodes",
             otherwise="A+G", in_nodes=True, of_patched=True,
+            mock_only=_NO_PATCH_SETTING,
         ),
         Option(
             "guards", "static,live|none",
@@ -464,11 +509,13 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "treats voters as Kafka's trunk does, unless its release is before 4.4 and so lacks the API; in a patched "
             "cluster, this option skips the vanilla nodes",
             TEXTS, otherwise="static,live if patched, none if vanilla", in_nodes=True, of_patched=True,
+            mock_only=_NO_PATCH_SETTING,
         ),
         Option(
             "escalate", "",
             "from metadata.version 33 on delete the registration instead of marking it",
             YES_OR_NO, otherwise="on where the release knows that version", in_nodes=True, of_patched=True,
+            mock_only=_NO_PATCH_SETTING,
         ),
     ),
     "authorization": (
@@ -478,6 +525,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "with the ACLs of the metadata log; on PLAINTEXT every client is User:ANONYMOUS, which has no permission "
             "until an ACL grants it",
             default="none",
+            mock_only=_NO_SECURITY, real_values=("none",),
         ),
         Option(
             "super_users", "PRINCIPAL;...",
@@ -497,20 +545,24 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "stored in RegisterBrokerRecord version 5 from metadata.version 30 (4.3-IV0) on; a real node cannot read "
             "that record and stops with an error",
             SWITCH, otherwise="version 4, as Kafka 4.4",
+            mock_only=_NO_PROPOSAL, real_values=(False,),
         ),
         Option(
             "overlay", "DIR|JAR",
             "add the message definitions of a proposal; their versions are advertised, and fields that no handler "
             "knows are ignored in requests and have their defaults in responses",
             PATH, otherwise="Kafka's own messages",
+            mock_only=_NO_PROPOSAL,
         ),
         Option(
             "config_validation", "on|off", VALIDATION_HELP,
             ON_OR_OFF, otherwise=VALIDATION_DEFAULT,
+            mock_only=_NO_PROPOSAL, real_values=("off", False),
         ),
         Option(
             "config_constraints", "FILE", CONSTRAINTS_HELP,
             PATH, otherwise=CONSTRAINTS_DEFAULT,
+            mock_only=_NO_PROPOSAL,
         ),
         Option(
             "topic", "NAME[:PARTITIONS[:REPLICAS]]",
@@ -533,17 +585,20 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "max_frame_bytes", "N",
             "largest request, as socket.request.max.bytes",
             NUMBER, scope=Scope.SERVER, default=104_857_600,
+            mock_only=_NO_LIMIT,
         ),
         Option(
             "max_connections", "N",
             "maximum open connections; at the limit the oldest one that has sent no request is closed, or else one "
             "whose client has gone, or else the new one",
             NUMBER, scope=Scope.SERVER, default=2_000,
+            mock_only=_NO_LIMIT,
         ),
         Option(
             "idle_timeout_ms", "N",
             "as connections.max.idle.ms",
             NUMBER, scope=Scope.SERVER, default=600_000,
+            mock_only=_NO_LIMIT,
         ),
     ),
     "control": (
@@ -584,6 +639,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "seed", "N",
             "seed for random values; the ids that the mock generates are then the same at each start",
             NUMBER, scope=Scope.SERVER, otherwise="random",
+            mock_only="Kafka draws its own random ids",
         ),
     ),
 }  # fmt: skip
@@ -609,12 +665,23 @@ class UnknownOptionError(OptionError, TypeError):
     """An option name is unknown. This is also a TypeError, as for an unknown keyword of any function."""
 
 
+class MockOnlyError(Exception):
+    """Real nodes cannot do what ``feature`` names.
+
+    This is no ValueError, so that a test which expects a rejection by the mock cannot pass because of it.
+    """
+
+    def __init__(self, feature: str, reason: str) -> None:
+        super().__init__(f"{feature} needs the mock: {reason}")
+        self.feature = feature
+
+
 @contextmanager
 def name_keywords() -> Iterator[None]:
-    """Make an `OptionError` from the block name options by their keywords instead of their flags."""
+    """Make an `OptionError` or a `MockOnlyError` from the block name options by their keywords, not their flags."""
     try:
         yield
-    except OptionError as error:
+    except (OptionError, MockOnlyError) as error:
         keywords = {option.flag: name for name, option in OPTIONS.items()}
         message = re.sub(_FLAG_IN_MESSAGE, lambda match: keywords.get(match[0], match[0]), str(error))
         error.args = (message,)

@@ -17,6 +17,8 @@ class ServerOptions(TypedDict, total=False):
     real_brokers: int
     proxy_brokers: bool
     real_broker_property: str | Iterable[str]
+    real_nodes: bool
+    kafka_home: str | PathLike[str]
     config: str | PathLike[str]
     override: str | Iterable[str]
     tls: str

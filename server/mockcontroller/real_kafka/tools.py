@@ -42,6 +42,11 @@ TOOL_TIMEOUT_S = 120.0
 # A tool runs for about a second, which is too short for an optimizing JIT or parallel GC.
 _SHORT_RUN_OPTIONS = ("-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xshare:auto")
 _LOCALE_OPTIONS = ("-Dfile.encoding=UTF-8", "-Duser.language=en")
+# A build brings its own logger, which is Log4j 2 from Kafka 4.0 on, and logs next to nothing by default.
+_LOG4J_OPTIONS = (
+    "-Dlog4j2.level=INFO",
+    f"-Dlog4j.configuration={Path(__file__).with_name('log4j.properties').as_uri()}",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,15 +75,16 @@ class KafkaTools:
     """The command-line tools of one Kafka release. Each call runs a process of its own.
 
     The constructor downloads the release if the cache lacks it. It raises `KafkaUnavailable`, and ValueError for a
-    malformed version.
+    malformed version. ``build`` replaces the stock release.
     """
 
-    def __init__(self, version: str, *, cache: Path | None = None) -> None:
+    def __init__(self, version: str, *, cache: Path | None = None, build: KafkaDistribution | None = None) -> None:
         # Check for Java before downloading anything.
         self.java = find_java()
-        self.distribution = KafkaDistribution.fetch(version, cache=cache)
+        self.distribution = build or KafkaDistribution.fetch(version, cache=cache)
         self.version = version
-        self.jvm_options: Sequence[str] = ()
+        self.is_stock = build is None
+        self.jvm_options: Sequence[str] = () if self.is_stock else _LOG4J_OPTIONS
 
     def __repr__(self) -> str:
         return f"KafkaTools({self.version!r})"
@@ -92,9 +98,10 @@ class KafkaTools:
     def prepare_class_archive(self) -> None:
         """Start to write the archive in the background, if it is due.
 
-        Call it after a start, with which the writer would otherwise compete for the processor.
+        Call it after a start, with which the writer would otherwise compete for the processor. A build gets none,
+        since its directory belongs to the user.
         """
-        if is_archive_allowed((), java_environment()) and self.class_archive.is_due():
+        if self.is_stock and is_archive_allowed((), java_environment()) and self.class_archive.is_due():
             # Imported only here, because most starts find an archive.
             from mockcontroller.real_kafka.archive_writer import start_writing
 
