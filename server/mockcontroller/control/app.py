@@ -178,6 +178,9 @@ async def _respond_to_rejection(_: Request, error: Exception) -> Response:
             detail = "unknown route; GET /openapi.json lists all routes"
         return _build_error_response(detail, error.status_code, error.headers)
     status = next(status for error_type, status in _STATUS_BY_ERROR.items() if isinstance(error, error_type))
+    if isinstance(error, MockOnlyError):
+        # This key lets a test in any language skip itself.
+        return JSONResponse({"error": str(error), "mock_only": error.feature}, status)
     return _build_error_response(str(error), status)
 
 
