@@ -4,15 +4,11 @@ The command has 12 checks of a server's UnregisterController (API key 94). The f
 which all others depend on. One check needs an authorizer.
 """
 
-from contextlib import ExitStack
-
 import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
+from tests.support.commands.command_lines import run_line
 from tests.support.commands.in_process import run
-from tests.support.real_kafka.nodes import RealController, Voter, random_uuid, reserve_port
-from tests.support.real_kafka.real_quorum import start_voters
-from tests.support.releases import NEWEST
 
 
 def check_fork(controller):
@@ -22,18 +18,13 @@ def check_fork(controller):
 
 
 @pytest.fixture
-def active_4_4_controller(kafka_tools, tmp_path):
+def active_4_4_controller(make_real_cluster):
     """The leader of two voters, since some checks need a follower."""
-    version = kafka_tools(NEWEST).version
+    cluster = make_real_cluster(3000, 3001)
     # The upgrade checks need a feature that can still be raised.
-    features = {"share.version": 0}
-    voters = [Voter(node_id, reserve_port(), random_uuid()) for node_id in (3000, 3001)]
-    controllers = [
-        RealController(version, voter.node_id, voters=voters, features=features, folder=tmp_path / str(voter.node_id))
-        for voter in voters
-    ]
-    with ExitStack() as stack:
-        yield start_voters(controllers, stack)
+    connection = f"--bootstrap-controller {cluster.bootstrap}"
+    assert run_line(f"kafka-features {connection} disable --feature share.version").code == 0
+    return cluster.active
 
 
 def test_stock_kafka_4_4_passes_every_check_that_needs_no_authorizer(active_4_4_controller):

@@ -5,10 +5,8 @@ of its steps has a request, the expected response and the records that it writes
 confirmed by Kafka are replayed.
 """
 
-import argparse
 from collections import defaultdict
 from contextlib import ExitStack
-from functools import partial
 
 import pytest
 
@@ -16,17 +14,17 @@ import kafkaproto
 from kafkaproto.common.constants import METADATA_PARTITION
 from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRecord
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.protocol.releases import RELEASES, get_measured_version, release_facts
+from kafkaproto.protocol.releases import release_facts
 from kafkaproto.records.entries import read_entries
 from kafkaproto.records.log import read_log
-from tests.support.real_kafka.nodes import RealController, Voter, add_stale_registration, random_uuid, reserve_port
-from tests.support.real_kafka.real_quorum import start_voters
+from mockcontroller import running, running_cluster
+from mockcontroller.command.main import build_parser
+from tests.support.real_kafka.nodes import RealController
 from tests.support.recordings.exchanges import list_expected_records, send_request
 from tests.support.recordings.fixture_files import KEY_94_EXCHANGES
-from tests.support.releases import NEWEST_RELEASE
+from tests.support.releases import NEWEST
 
-VERSIONS = {release: get_measured_version(release) for release in RELEASES}
-AUTHORIZERS = {"standard": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+AUTHORIZER = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
 FIRST_NODE_ID = 3000
 """The mock's default node id. In every exchange, this node is the leader."""
 
@@ -40,72 +38,33 @@ def group_by_cluster():
     return list(groups.values())
 
 
-def parse_mock_options(arguments):
-    """Parse the options that have a counterpart in real Kafka. Any other one fails the test."""
-    parser = argparse.ArgumentParser()
-    parser.add_argument("--behaviour", choices=["vanilla"])
-    parser.add_argument("--release", choices=VERSIONS, default=NEWEST_RELEASE)
-    parser.add_argument("--metadata-version")
-    parser.add_argument("--authorizer", choices=AUTHORIZERS)
-    parser.add_argument("--quorum", choices=["static", "dynamic"], default="dynamic")
-    parser.add_argument("--register", action="append", default=[])
-    parser.add_argument("--voters", default=str(FIRST_NODE_ID))
-    parser.add_argument("--nodes")
-    return parser.parse_args(arguments)
+def start_cluster(options, stack):
+    """Start real nodes with the exchange's options. Returns their addresses, and the leader's metadata directory."""
+    # A voter that never starts need not acknowledge anything, as long as the others are a majority.
+    options = {**options, "absent_voters": "down", "real_nodes": True}
+    mock = stack.enter_context(running_cluster(**options) if "nodes" in options else running(**options))
+    addresses = {node_id: str(address) for node_id, address in mock.backend.addresses().items()}
+    return addresses, mock.backend.runners[FIRST_NODE_ID].process.metadata_directory
 
 
-def list_running_ids(options):
-    """Return the ids of the nodes to start. Fails unless all simulate the same unpatched ("vanilla") release."""
-    if options.nodes is None:
-        assert options.behaviour == "vanilla"
-        return [FIRST_NODE_ID]
-    return [int(node.removesuffix(f"={options.release}/vanilla")) for node in options.nodes.split(",")]
+def start_cluster_with_authorizer(receiver_id, directory, stack):
+    """Start a voter, and any other receiver as an observer. Only the receiver has the authorizer, which denies all."""
+
+    def start(node_id, join=None):
+        properties = AUTHORIZER if node_id == receiver_id else {}
+        node = RealController(NEWEST, node_id, join=join, properties=properties, folder=directory / str(node_id))
+        return stack.enter_context(node)
+
+    leader = start(FIRST_NODE_ID)
+    receiver = leader if receiver_id == FIRST_NODE_ID else start(receiver_id, join=leader)
+    return {receiver_id: receiver.bootstrap}, leader.data_folder
 
 
-def create_controller(node_id, *, options, receiver_id, directory, voters=None, join=None):
-    properties = {}
-    # Only the receiver gets the authorizer, which would otherwise deny the other controller too.
-    if options.authorizer and node_id == receiver_id:
-        properties["authorizer.class.name"] = AUTHORIZERS[options.authorizer]
-    return RealController(
-        VERSIONS[options.release],
-        node_id,
-        options.quorum,
-        voters=voters,
-        join=join,
-        metadata_version=options.metadata_version,
-        properties=properties,
-        folder=directory / str(node_id),
-    )
-
-
-def start_cluster(options, receiver_id, directory, stack):
-    """Start the controllers, and return the active one and the one that receives the requests."""
-    create = partial(create_controller, options=options, receiver_id=receiver_id, directory=directory)
-    running_ids = list_running_ids(options)
-    voter_ids = [int(voter_id) for voter_id in options.voters.split(",")]
-
-    if len(voter_ids) == 1:
-        active = stack.enter_context(create(FIRST_NODE_ID))
-    else:
-        voters = [Voter(voter_id, reserve_port(), random_uuid()) for voter_id in voter_ids]
-        running_voters = [create(voter_id, voters=voters) for voter_id in voter_ids if voter_id in running_ids]
-        active = start_voters(running_voters, stack)
-
-    # In real Kafka any voter may win the election, so the winner stands in for the mock's leader.
-    receivers = {FIRST_NODE_ID: active}
-    for node_id in running_ids:
-        if node_id not in voter_ids:
-            receivers[node_id] = stack.enter_context(create(node_id, join=active))
-    return active, receivers[receiver_id]
-
-
-def read_registration_records(controller):
+def read_registration_records(directory):
     """Return the name, version and JSON form of each record that registers or unregisters a controller."""
-    batches = read_log(controller.data_folder / METADATA_PARTITION)
     return [
         (entry.message.NAME, entry.version, kafkaproto.to_json(entry.message, entry.version))
-        for batch in batches
+        for batch in read_log(directory / METADATA_PARTITION)
         for entry in read_entries(batch)
         if isinstance(entry.message, RegisterControllerRecord | UnregisterControllerRecord)
     ]
@@ -125,17 +84,16 @@ def check_response(frame, expected):
 
 @pytest.mark.parametrize("exchanges", group_by_cluster(), ids=lambda exchanges: exchanges[0]["name"])
 def test_real_kafka_gives_the_responses_and_records_of_the_exchanges(kafka_tools, tmp_path, exchanges):
-    options = parse_mock_options(exchanges[0]["mockOptions"])
-    kafka_tools(VERSIONS[options.release])  # Skips or fails the test if this release cannot run.
+    options = vars(build_parser().parse_args(exchanges[0]["mockOptions"]))
+    kafka_tools(release_facts(options.get("release", NEWEST)).full)  # Skips or fails the test if it cannot run.
     (receiver_id,) = {exchange["nodeId"] for exchange in exchanges}
     with ExitStack() as stack:
-        active, receiver = start_cluster(options, receiver_id, tmp_path, stack)
-        for registration in options.register:
-            controller_id, release = registration.split("=")
-            add_stale_registration(active, int(controller_id), features=release_facts(release).feature_ranges())
+        if "authorizer" in options:
+            addresses, directory = start_cluster_with_authorizer(receiver_id, tmp_path, stack)
+        else:
+            addresses, directory = start_cluster(options, stack)
 
-        steps = [step for exchange in exchanges for step in exchange["steps"]]
-        for step in steps:
-            log_length = len(read_registration_records(active))
-            check_response(send_request(receiver.bootstrap, step), step["response"])
-            assert read_registration_records(active)[log_length:] == list_expected_records(step)
+        for step in (step for exchange in exchanges for step in exchange["steps"]):
+            log_length = len(read_registration_records(directory))
+            check_response(send_request(addresses[receiver_id], step), step["response"])
+            assert read_registration_records(directory)[log_length:] == list_expected_records(step)

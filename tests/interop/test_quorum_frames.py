@@ -28,7 +28,6 @@ from kafkaproto.messages.update_raft_voter_request import Listener as UpdateList
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller.testing.plugin import MakeMockCluster, MakeMockController
 from tests.support.real_kafka.nodes import CLUSTER_ID, RealController
-from tests.support.real_kafka.real_quorum import RealQuorum
 
 UNKNOWN_DIRECTORY = uuid.UUID(int=77)
 ZERO_DIRECTORY = uuid.UUID(int=0)
@@ -183,14 +182,14 @@ def test_dynamic_quorum_leader_returns_the_same_errors_as_kafka(
 
 
 @pytest.fixture
-def static_mock(static_quorum: RealQuorum, make_mock_cluster: MakeMockCluster):
+def static_mock(static_quorum, make_mock_cluster: MakeMockCluster):
     """A mock of Apache Kafka with the same voters as the real quorum."""
-    nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in static_quorum.node_ids)
+    nodes = ",".join(f"{node_id}=4.4/vanilla" for node_id in static_quorum.nodes)
     return make_mock_cluster(nodes=nodes, quorum="static", cluster_id=CLUSTER_ID)
 
 
 def test_static_quorum_leader_returns_the_same_errors_as_kafka(static_quorum, static_mock):
-    real_leader = static_quorum.active()
+    real_leader = static_quorum.active
 
     actual = _collect_outcomes(static_mock.active.bootstrap, leader_address=static_mock.active.bootstrap)
     expected = _collect_outcomes(real_leader.bootstrap, leader_address=real_leader.bootstrap)
@@ -199,10 +198,10 @@ def test_static_quorum_leader_returns_the_same_errors_as_kafka(static_quorum, st
 
 
 def test_static_quorum_follower_returns_the_same_errors_as_kafka(static_quorum, static_mock):
-    real_follower = static_quorum.followers()[0]
+    real_follower = next(node for node in static_quorum.nodes.values() if node.node_id != static_quorum.active_id)
     mock_follower = next(node for node in static_mock.nodes.values() if node.node_id != static_mock.active_id)
 
     actual = _collect_outcomes(mock_follower.bootstrap, leader_address=static_mock.active.bootstrap)
-    expected = _collect_outcomes(real_follower.bootstrap, leader_address=static_quorum.active().bootstrap)
+    expected = _collect_outcomes(real_follower.bootstrap, leader_address=static_quorum.active.bootstrap)
 
     assert actual == expected

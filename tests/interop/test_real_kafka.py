@@ -19,7 +19,6 @@ from tests.support.real_kafka.nodes import (
     random_uuid,
     running_nodes,
 )
-from tests.support.real_kafka.real_quorum import RealQuorum
 from tests.support.releases import NEWEST
 
 
@@ -35,14 +34,11 @@ def test_tools_of_several_releases_print_the_cluster_id(
     assert result.seconds < 20
 
 
-def test_a_static_quorum_agrees_on_one_active_controller(static_quorum: RealQuorum, kafka_tools: GetKafkaTools) -> None:
-    active = static_quorum.active()
-    followers = static_quorum.followers()
-    assert {active.node_id, *(node.node_id for node in followers)} == set(static_quorum.node_ids)
-    for node in static_quorum.controllers:
+def test_a_static_quorum_agrees_on_one_active_controller(static_quorum, kafka_tools: GetKafkaTools) -> None:
+    for node in static_quorum.nodes.values():
         view = describe_cluster(node.host, node.port)
-        assert view.active_id == active.node_id
-        assert set(view.nodes) == set(static_quorum.node_ids)
+        assert view.active_id == static_quorum.active_id
+        assert set(view.nodes) == {3000, 3001, 3002}
     result = kafka_tools(NEWEST).cluster("cluster-id", "--bootstrap-controller", static_quorum.bootstrap)
     assert result.stdout == f"Cluster ID: {CLUSTER_ID}\n"
 

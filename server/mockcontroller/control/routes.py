@@ -488,6 +488,6 @@ async def list_metadata_versions(clusters: Clusters) -> Mapping[str, str]:
 @_route("GET", "/clusters/{number}/upgrade")
 async def explain_upgrade(clusters: Clusters, number: int, release_version: str | None = None) -> UpgradeShape:
     """What blocks an upgrade to that version, or to the newest one that the controllers know."""
-    view = UpgradeView(_require_mock(clusters, number).cluster, release_version)
+    view = UpgradeView(_require_mock(clusters, number).backend, release_version)
     # Planning visits every partition, and the mock's clients must not wait for that.
     return await trio.to_thread.run_sync(view.render)

@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Mapping
 from dataclasses import replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple, cast
 
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.diagnosis.blockers import rules_if_checked
@@ -19,11 +20,50 @@ from kafkaupgrade.rendering.json_report import list_obstacles_json, validate_tar
 from kafkaupgrade.rendering.report import build_sections, iter_text_lines
 from mockcontroller.decisions.configs.static_configs import list_static_configs
 from mockcontroller.handlers.update_features import build_feature_context
+from mockcontroller.node.cluster import Cluster
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.image import Image
     from mockcontroller.embedded.json_views import UpgradeShape
-    from mockcontroller.node.cluster import Cluster
-    from mockcontroller.state.node import NodeState
+    from mockcontroller.node.base_cluster import BaseCluster
+    from mockcontroller.node.real_nodes.cluster import RealCluster
+    from mockcontroller.options.node import NodeConfig
+
+
+class _NodeFacts(NamedTuple):
+    """What a report needs besides the plan of a cluster."""
+
+    leader: NodeConfig
+    """The leader's config, or another controller's if there is no leader."""
+    image: Image
+    voter_ids: tuple[int, ...]
+    static_configs: Mapping[int, Mapping[str, str]]
+    """The static configs of the running nodes."""
+    foreign_ids: Collection[int] = ()
+    """The running controllers that the cluster has not started."""
+    unreported_voter_ids: Collection[int] = ()
+    lagging_ids: Collection[int] = ()
+
+
+def _read_mock_nodes(cluster: Cluster) -> _NodeFacts:
+    states = {node_id: node.controller.state for node_id, node in cluster.nodes.items()}
+    controllers = {node_id: state for node_id, state in states.items() if state.config.is_controller}
+    node = controllers.get(cluster.active_id) or next(reversed(controllers.values()), cluster.state)
+    controller_ids = {*node.pending.registrations, *node.voter_ids}
+    return _NodeFacts(
+        node.config,
+        node.pending,
+        tuple(node.voter_ids),
+        static_configs={node_id: list_static_configs(state) for node_id, state in states.items()},
+        foreign_ids=() if node.is_connected is None else set(filter(node.is_connected, controller_ids)),
+        unreported_voter_ids=build_feature_context(node).silent_voters,
+        lagging_ids=set(cluster.raft.lagging),
+    )
+
+
+def _read_real_nodes(cluster: RealCluster) -> _NodeFacts:
+    static_configs = {node_id: cluster.runners[node_id].process.properties() for node_id in cluster.running_ids}
+    return _NodeFacts(cluster.leader_config, cluster.committed, tuple(cluster.voter_ids), static_configs)
 
 
 class UpgradeView:
@@ -33,30 +73,21 @@ class UpgradeView:
     partition, and may run in another thread.
     """
 
-    def __init__(self, cluster: Cluster, release_version: str | None) -> None:
-        states = {node_id: node.controller.state for node_id, node in cluster.nodes.items()}
-        controllers = {node_id: state for node_id, state in states.items() if state.config.is_controller}
-        node = controllers.get(cluster.active_id) or next(reversed(controllers.values()), cluster.state)
-        self._goal = _build_goal(node, release_version)
-        self._image = node.pending.clone()
+    def __init__(self, cluster: BaseCluster, release_version: str | None) -> None:
+        self._nodes = (
+            _read_mock_nodes(cluster)
+            if isinstance(cluster, Cluster)
+            else _read_real_nodes(cast("RealCluster", cluster))
+        )
+        self._goal = _build_goal(self._nodes.leader, release_version)
+        self._image = self._nodes.image.clone()
         self._image.abort_transaction()
-        self._cluster_id = node.cluster_id
+        self._cluster_id = cluster.cluster_id
         self._leader_id = cluster.active_id if cluster.active_id >= 0 else None
-        self._voter_ids = tuple(node.voter_ids)
-        self._unreported_voter_ids = build_feature_context(node).silent_voters
-
-        self._patched = node.config.behaviour.patched
-        self._release_and_behaviour_by_node = {
-            node_id: (state.facts, state.config.behaviour) for node_id, state in controllers.items()
+        running_ids = cluster.running_ids
+        self._controllers = {
+            node.node_id: node for node in cluster.plan.nodes if node.is_controller and node.node_id in running_ids
         }
-        self._static_configs_by_node = {node_id: list_static_configs(state) for node_id, state in states.items()}
-
-        controller_ids = {*self._image.registrations, *self._voter_ids}
-        self._running_ids = set(controllers)
-        if node.is_connected is not None:
-            # Controllers outside this mock may be running too.
-            self._running_ids.update(filter(node.is_connected, controller_ids))
-        self._lagging_ids = set(cluster.raft.lagging)
         self._bootstrap_arguments = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
 
     def render(self) -> UpgradeShape:
@@ -74,14 +105,14 @@ class UpgradeView:
         }
 
     def _build_facts(self) -> ClusterFacts:
-        facts = build_facts(self._image, self._voter_ids, self._leader_id)
+        facts = build_facts(self._image, self._nodes.voter_ids, self._leader_id)
         facts = replace(
             facts,
             cluster_id=self._cluster_id,
             quorum=replace(facts.quorum, has_leader=self._leader_id is not None),
             static_configs={
                 node_id: StaticConfig(current=values, next=values)
-                for node_id, values in self._static_configs_by_node.items()
+                for node_id, values in self._nodes.static_configs.items()
             },
             connection=Connection(
                 options=self._bootstrap_arguments,
@@ -95,30 +126,30 @@ class UpgradeView:
     def _add_live_state(self, controller: Controller) -> Controller:
         """Return the controller with the facts that the metadata lacks, such as whether it is running."""
         node_id = controller.node_id
-        is_running = node_id in self._running_ids
+        is_running = node_id in self._controllers or node_id in self._nodes.foreign_ids
         controller = replace(
             controller,
             running=is_running,
-            caught_up=is_running and node_id not in self._lagging_ids,
-            has_reported_kraft_version=node_id not in self._unreported_voter_ids,
-            patched=self._patched,
+            caught_up=is_running and node_id not in self._nodes.lagging_ids,
+            has_reported_kraft_version=node_id not in self._nodes.unreported_voter_ids,
+            patched=self._nodes.leader.behaviour.patched,
             # A mock node keeps its behaviour when it starts with another release.
             keeps_patch=True,
         )
-        if node_id not in self._release_and_behaviour_by_node:
+        if node_id not in self._controllers:
             return controller
-        release, behaviour = self._release_and_behaviour_by_node[node_id]
+        config = self._controllers[node_id]
         return replace(
             controller,
-            ranges=release.feature_ranges(),
-            patched=behaviour.patched,
-            follows_trunk=behaviour.follows_trunk,
+            ranges=config.facts.feature_ranges(),
+            patched=config.behaviour.patched,
+            follows_trunk=config.behaviour.follows_trunk,
         )
 
 
-def _build_goal(node: NodeState, release_version: str | None) -> Goal:
+def _build_goal(node: NodeConfig, release_version: str | None) -> Goal:
     """Build the goal of an upgrade to that version, by default the node's own release. Raises ``OptionError``."""
-    rules = rules_if_checked(node.config.configs)
+    rules = rules_if_checked(node.configs)
     try:
         return Goal(release_version=release_version or node.facts.release, config_rules=rules, predicts_kafka=True)
     except GoalError as error:

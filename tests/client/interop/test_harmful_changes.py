@@ -1,5 +1,7 @@
 """Our tools reject a harmful change on real Kafka, and make the correct one beside it."""
 
+from contextlib import ExitStack
+
 from kafkaproto.client import ConfigResourceType, Resource
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.constants import AUTO_JOIN, QUORUM_BOOTSTRAP_SERVERS
@@ -7,7 +9,7 @@ from kafkaproto.common.uuids import uuid_to_text
 from mockcontroller.real_kafka.process import reserve_port
 from tests.support.commands.command_lines import run_line
 from tests.support.real_kafka.nodes import RealBroker, RealCombined, add_stale_registration, wait_until
-from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.real_kafka.voters import create_voters, start_voters
 from tests.support.releases import NEWEST
 
 MIN_ISR = "min.insync.replicas"
@@ -26,14 +28,6 @@ def list_voter_ids(bootstrap):
 
 def find_directory_id(bootstrap, node):
     return next(voter.directory_id for voter in describe_quorum(bootstrap).voters if voter.replica_id == node.node_id)
-
-
-def restart_with(node, properties):
-    """Restart a node with further lines in its file, which override the earlier ones."""
-    node.stop()
-    with node.config_file.open("a") as file:
-        file.writelines(f"\n{name}={value}" for name, value in properties.items())
-    node.restart()
 
 
 def remove_voter(bootstrap, node, options="", connection=None):
@@ -71,9 +65,10 @@ def test_broker_is_unregistered_only_once_it_no_longer_runs(make_real_controller
         assert unregister(broker, connections[0]) == (0, "Broker 2 is no longer registered.\n", "")
 
 
-def test_voter_with_auto_join_is_removed_only_once_it_cannot_join_again(make_real_controller):
-    leader = make_real_controller(NEWEST, node_id=1)
-    follower = make_real_controller(NEWEST, node_id=2, join=leader, properties={AUTO_JOIN: "true"})
+def test_voter_with_auto_join_is_removed_only_once_it_cannot_join_again(make_real_cluster):
+    cluster = make_real_cluster(1)
+    leader = cluster.active
+    follower = cluster.add(f"2={NEWEST}/controller-quorum-auto-join-enable=on")
     wait_until(lambda: list_voter_ids(leader.bootstrap) == {1, 2}, "it has joined")
     for options in ("", "--dry-run"):
         code, out, err = remove_voter(leader.bootstrap, follower, options)
@@ -84,99 +79,105 @@ def test_voter_with_auto_join_is_removed_only_once_it_cannot_join_again(make_rea
         admin.remove_raft_voter(follower.node_id, find_directory_id(leader.bootstrap, follower))
     wait_until(lambda: list_voter_ids(leader.bootstrap) == {1, 2}, "it has joined again")
 
-    restart_with(follower, {AUTO_JOIN: "false"})
+    cluster.stop(2)
+    cluster.start(2, properties={AUTO_JOIN: False})
     code, _, err = remove_voter(leader.bootstrap, follower)
     assert (code, err) == (0, "")
-    follower.stop()
+    cluster.wait_for(lambda: cluster.active_id == 1)
+    cluster.stop(2)
     assert list_voter_ids(leader.bootstrap) == {1}
 
 
-def test_voter_is_kept_while_it_is_the_only_one_that_a_broker_lists(tmp_path):
-    with RealQuorum(NEWEST, node_ids=(1, 2, 3), quorum="dynamic", folder=tmp_path) as quorum:
-        listed, unlisted = quorum.followers()
-        with RealBroker(listed, node_id=4, properties={QUORUM_BOOTSTRAP_SERVERS: listed.bootstrap}) as broker:
-            for connection in (f"--bootstrap-controller {quorum.bootstrap}", f"--bootstrap-server {broker.bootstrap}"):
-                code, out, err = remove_voter(quorum.bootstrap, listed, "--unregister", connection)
-                assert (code, out) == (1, "")
-                assert "node 4 could not find the next leader" in err
+def test_voter_is_kept_while_it_is_the_only_one_that_a_broker_lists(make_real_cluster):
+    quorum = make_real_cluster(1, 2, 3)
+    listed, unlisted = quorum.nodes[2], quorum.nodes[3]
+    quorum.add(f"4={NEWEST}/roles=broker")
+    quorum.stop(4)
+    quorum.start(4, properties={QUORUM_BOOTSTRAP_SERVERS: listed.bootstrap})
+    for connection in (f"--bootstrap-controller {quorum.bootstrap}", f"--bootstrap-server {quorum.bootstrap_server}"):
+        code, out, err = remove_voter(quorum.bootstrap, listed, "--unregister", connection)
+        assert (code, out) == (1, "")
+        assert "node 4 could not find the next leader" in err
 
-                code, _, err = remove_voter(quorum.bootstrap, unlisted, "--dry-run", connection)
-                assert (code, err) == (0, "")
+        code, _, err = remove_voter(quorum.bootstrap, unlisted, "--dry-run", connection)
+        assert (code, err) == (0, "")
 
-            directory_id = uuid_to_text(find_directory_id(quorum.bootstrap, listed))
-            listed.kill()
-            command = f"--bootstrap-controller {quorum.bootstrap} remove-controller -i {listed.node_id}"
-            code, _, err = run_line(f"kafka-metadata-quorum {command} -d={directory_id}")
-            assert code == 0
-            assert "warning: node 4 could not find the next leader" in err
+    directory_id = uuid_to_text(find_directory_id(quorum.bootstrap, listed))
+    quorum.kill(listed.node_id)
+    command = f"--bootstrap-controller {quorum.bootstrap} remove-controller -i {listed.node_id}"
+    code, _, err = run_line(f"kafka-metadata-quorum {command} -d={directory_id}")
+    assert code == 0
+    assert "warning: node 4 could not find the next leader" in err
 
 
-def test_voter_is_removed_only_if_a_live_majority_remains(tmp_path):
-    with RealQuorum(NEWEST, node_ids=(1, 2, 3), quorum="dynamic", folder=tmp_path) as quorum:
-        directory_ids = {voter.replica_id: voter.directory_id for voter in describe_quorum(quorum.bootstrap).voters}
+def test_voter_is_removed_only_if_a_live_majority_remains(make_real_cluster):
+    quorum = make_real_cluster(1, 2, 3)
+    directory_ids = {voter.replica_id: voter.directory_id for voter in describe_quorum(quorum.bootstrap).voters}
 
-        def remove(node, options=""):
-            target = f"-i {node.node_id} -d={uuid_to_text(directory_ids[node.node_id])}"
-            connection = f"--bootstrap-controller {quorum.bootstrap}"
-            return run_line(f"kafka-metadata-quorum {connection} remove-controller {target} {options}")
+    def remove(node_id, options=""):
+        target = f"-i {node_id} -d={uuid_to_text(directory_ids[node_id])}"
+        connection = f"--bootstrap-controller {quorum.bootstrap}"
+        return run_line(f"kafka-metadata-quorum {connection} remove-controller {target} {options}")
 
-        down, running = quorum.followers()
-        down.kill()
-        wait_until(
-            lambda: describe_quorum(quorum.bootstrap).find_fetch_age_ms(down.node_id) > FETCH_COMPLETED_AFTER_MS,
-            "its last fetch has ended",
-        )
-        for node, options in ((running, ""), (quorum.active(), "--dry-run")):
-            code, _, err = remove(node, options)
-            assert code == 1
-            assert f"lacks voter {down.node_id} " in err
+    quorum.kill(2)
+    wait_until(
+        lambda: describe_quorum(quorum.bootstrap).find_fetch_age_ms(2) > FETCH_COMPLETED_AFTER_MS,
+        "its last fetch has ended",
+    )
+    for node_id, options in ((3, ""), (1, "--dry-run")):
+        code, _, err = remove(node_id, options)
+        assert code == 1
+        assert "lacks voter 2 " in err
 
-        # The command begins before the election, so the new leader knows no fetch yet.
-        down.restart()
-        leader = quorum.active()
-        leader.kill()
-        assert remove(leader).code == 0
+    # The command begins before the election, so the new leader knows no fetch yet.
+    quorum.start(2)
+    leader_id = quorum.active_id
+    quorum.kill(leader_id)
+    assert remove(leader_id).code == 0
 
-        assert remove(quorum.active()).code == 0
-        assert len(describe_quorum(quorum.bootstrap).voters) == 1
+    assert remove(quorum.active_id).code == 0
+    assert len(describe_quorum(quorum.bootstrap).voters) == 1
 
 
 def test_static_quorum_becomes_dynamic_only_once_each_voter_advertises_its_listed_address(tmp_path):
     unusable = f"localhost:{reserve_port()}"
     properties = {"advertised.listeners": f"CONTROLLER://{unusable}"}
-    with RealQuorum(NEWEST, (1, 2, 3), metadata_version="4.1", properties=properties, folder=tmp_path) as quorum:
+    voters = create_voters(NEWEST, (1, 2, 3), "static", tmp_path, metadata_version="4.1", properties=properties)
+    bootstrap = ",".join(node.bootstrap for node in voters)
+    with ExitStack() as stack:
+        start_voters(voters, stack)
 
-        def upgrade(options, connection=f"--bootstrap-controller {quorum.bootstrap}"):
+        def upgrade(options, connection=f"--bootstrap-controller {bootstrap}"):
             return run_line(f"kafka-features {connection} upgrade {options}")
 
         code, out, _ = upgrade("--feature kraft.version=1")
         assert code == 1
-        for node in quorum.controllers:
+        for node in voters:
             assert f"Voter {node.node_id} advertises {unusable}" in out
 
         code, out, err = upgrade("--release-version 4.4")
         assert code == 0
         assert "metadata.version was upgraded" in out
         assert "kraft.version is left out" in err
-        assert not describe_quorum(quorum.bootstrap).is_dynamic
+        assert not describe_quorum(bootstrap).is_dynamic
 
-        for node in quorum.controllers:
+        for node in voters:
             node.kill()
-        for node in quorum.controllers:
+        for node in voters:
             # The last line for a key wins.
             correction = f"advertised.listeners=CONTROLLER://{node.bootstrap}\n"
             node.config_file.write_text(node.config_file.read_text() + correction)
             node.launch()
-        for node in quorum.controllers:
+        for node in voters:
             node.wait_until_ready()
 
-        with RealBroker(quorum.active(), node_id=9) as broker:
+        with RealBroker(voters[0], node_id=9) as broker:
             # Kafka rejects the level until each voter has reported to the leader.
             wait_until(lambda: upgrade("--feature kraft.version=1 --dry-run").code == 0, "Kafka accepts the level")
             assert upgrade("--release-version 4.4 --dry-run").err == ""
             code, _, err = upgrade("--release-version 4.4", f"--bootstrap-server {broker.bootstrap}")
         assert (code, err) == (0, "")
-        assert describe_quorum(quorum.bootstrap).is_dynamic
+        assert describe_quorum(bootstrap).is_dynamic
 
 
 def test_only_a_stopped_observer_is_decommissioned_even_if_a_broker_has_its_id(make_real_controller):

@@ -20,7 +20,6 @@ import pytest
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.support.forked_programs import run_module
 from tests.support.real_kafka.nodes import CLUSTER_ID, RealBroker, RealController, add_stale_registration
-from tests.support.real_kafka.real_quorum import RealQuorum
 from tests.support.releases import NEWEST, RELEASES_SINCE_4_0
 
 pytestmark = pytest.mark.quick
@@ -285,15 +284,15 @@ def test_stopped_broker_can_be_unregistered_only_once(make_real_controller: Call
 
 
 @pytest.mark.extended
-def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum: RealQuorum, controller_id: int) -> None:
-    add_stale_registration(static_quorum.active(), controller_id)
-    follower = static_quorum.followers()[0]
+def test_a_call_at_a_follower_reaches_the_active_controller(static_quorum, controller_id: int) -> None:
+    add_stale_registration(static_quorum.active, controller_id)
+    follower = next(node for node in static_quorum.nodes.values() if node.node_id != static_quorum.active_id)
     assert_decommissions(follower.bootstrap, controller_id)
-    assert controller_id not in static_quorum.active().registered()
+    assert controller_id not in static_quorum.registrations
 
 
 @pytest.mark.extended
-def test_unreachable_bootstrap_address_is_skipped(static_quorum: RealQuorum) -> None:
+def test_unreachable_bootstrap_address_is_skipped(static_quorum) -> None:
     result = run_our_tool("cluster-id", "-C", f"127.0.0.1:1,{static_quorum.bootstrap}")
     assert_succeeded(result, stdout=f"Cluster ID: {CLUSTER_ID}\n")
 

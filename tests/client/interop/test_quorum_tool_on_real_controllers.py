@@ -6,16 +6,15 @@ Covers U4 of docs/dev/requirements.md.
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
-from pathlib import Path
 
+from kafkaproto.common.uuids import uuid_to_text
 from kafkaproto.messages import VotersRecord
+from mockcontroller import MockCluster, MockController
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.real_kafka.tools import KafkaTools
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockController
-from tests.support.real_kafka.nodes import RealController, random_uuid, wait_until
+from tests.support.real_kafka.nodes import random_uuid
 from tests.support.real_kafka.quorum_tool import normalize_output, run_our_quorum_tool
-from tests.support.real_kafka.real_quorum import RealQuorum
 from tests.support.releases import NEWEST
 
 
@@ -23,18 +22,15 @@ def _mask_numbers(text: str) -> list[str]:
     return [re.sub(r"\d+", "n", line) for line in normalize_output(text)]
 
 
-def _read_directory_id(controller: RealController) -> str:
-    text = (controller.data_folder / "meta.properties").read_text()
-    match = re.search(r"^directory\.id=(.*)$", text, re.MULTILINE)
-    assert match is not None
-    return match[1].replace("\\", "")
+def _get_process(quorum: MockCluster, node: MockController):
+    return quorum.backend.runners[node.node_id].process
 
 
-def add_voter(tools: KafkaTools, quorum: RealQuorum, observer: RealController) -> None:
+def add_voter(tools: KafkaTools, quorum: MockCluster, observer: MockController) -> None:
     """Add the observer as a voter. The dry run must match Kafka's, and a second attempt must fail."""
     connection = ("--bootstrap-controller", quorum.bootstrap)
-    config = str(observer.folder / "server.properties")
-    directory_id = _read_directory_id(observer)
+    config = str(_get_process(quorum, observer).config_file)
+    directory_id = uuid_to_text(_get_process(quorum, observer).directory_id)
     endpoint = f"CONTROLLER://{observer.bootstrap}"
     description = f"controller {observer.node_id} with directory id {directory_id} and endpoints: {endpoint}\n"
     add = (*connection, "--command-config", config, "add-controller")
@@ -48,7 +44,7 @@ def add_voter(tools: KafkaTools, quorum: RealQuorum, observer: RealController) -
     assert "DUPLICATE_VOTER (126)" in run_our_quorum_tool(*add).stderr
 
 
-def check_descriptions_match_kafkas_tool(tools: KafkaTools, quorum: RealQuorum) -> None:
+def check_descriptions_match_kafkas_tool(tools: KafkaTools, quorum: MockCluster) -> None:
     connection = ("--bootstrap-controller", quorum.bootstrap)
     for command in (("describe", "--status"), ("describe", "--replication")):
         actual = run_our_quorum_tool(*connection, *command)
@@ -58,11 +54,10 @@ def check_descriptions_match_kafkas_tool(tools: KafkaTools, quorum: RealQuorum) 
         assert _mask_numbers(actual.stdout) == _mask_numbers(expected.stdout)
 
 
-def remove_and_unregister_voter(tools: KafkaTools, quorum: RealQuorum, voter: RealController) -> None:
+def remove_and_unregister_voter(tools: KafkaTools, quorum: MockCluster, voter: MockController) -> None:
     """Remove the voter with --unregister. The dry run must match Kafka's, and a second attempt must fail."""
-    active = quorum.active()
     connection = ("--bootstrap-controller", quorum.bootstrap)
-    directory_id = _read_directory_id(voter)
+    directory_id = uuid_to_text(_get_process(quorum, voter).directory_id)
     remove = (*connection, "remove-controller", "-i", str(voter.node_id), "-d", directory_id, "--unregister")
     assert run_our_quorum_tool(*remove, "--dry-run").stdout == tools.metadata_quorum(*remove, "--dry-run").stdout
     result = run_our_quorum_tool(*remove)
@@ -72,7 +67,7 @@ def remove_and_unregister_voter(tools: KafkaTools, quorum: RealQuorum, voter: Re
         f"Removed KRaft controller {voter.node_id} with directory id {directory_id}\n"
         f"Unregistered KRaft controller {voter.node_id}\n"
     )
-    wait_until(lambda: voter.node_id not in active.registered(), "the voter is no longer registered")
+    assert voter.node_id not in quorum.registrations
 
     second_removal = run_our_quorum_tool(*remove)
     assert second_removal.returncode == 1
@@ -81,24 +76,21 @@ def remove_and_unregister_voter(tools: KafkaTools, quorum: RealQuorum, voter: Re
     assert f"kafka-cluster unregister-controller --id {voter.node_id}" in second_removal.stderr
 
 
-def test_our_tool_adds_describes_and_removes_a_real_voter(
-    kafka_tools: GetKafkaTools, make_real_controller: Callable[..., RealController], tmp_path: Path
-) -> None:
+def test_our_tool_adds_describes_and_removes_a_real_voter(kafka_tools: GetKafkaTools, make_real_cluster) -> None:
     """An observer becomes a voter, stops, and is removed with --unregister (U4)."""
     tools = kafka_tools(NEWEST)
-    with RealQuorum(NEWEST, node_ids=(3000, 3001), quorum="dynamic", folder=tmp_path / "quorum") as quorum:
-        active = quorum.active()
-        observer = make_real_controller(NEWEST, node_id=3002, join=active)
-        add_voter(tools, quorum, observer)
-        check_descriptions_match_kafkas_tool(tools, quorum)
-        observer.stop()
-        remove_and_unregister_voter(tools, quorum, observer)
+    quorum = make_real_cluster(3000, 3001, 3002, voters=[3000, 3001])
+    observer = quorum.nodes[3002]
+    add_voter(tools, quorum, observer)
+    check_descriptions_match_kafkas_tool(tools, quorum)
+    quorum.stop(observer.node_id)
+    remove_and_unregister_voter(tools, quorum, observer)
 
 
-def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(static_quorum: RealQuorum) -> None:
+def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(static_quorum: MockCluster) -> None:
     """The error suggests ``unregister-controller`` instead (U4)."""
     connection = ("--bootstrap-controller", static_quorum.bootstrap)
-    voter_id = static_quorum.node_ids[1]
+    voter_id = 3001
     result = run_our_quorum_tool(
         *connection, "remove-controller", "-i", str(voter_id), "-d", random_uuid(), "--unregister"
     )
@@ -106,7 +98,7 @@ def test_our_tool_unregisters_nothing_when_a_static_quorum_rejects_the_removal(s
     assert result.stdout == ""
     assert "UNSUPPORTED_VERSION (35)" in result.stderr
     assert f"kafka-cluster unregister-controller --id {voter_id}" in result.stderr
-    assert set(static_quorum.active().registered()) == set(static_quorum.node_ids)
+    assert set(static_quorum.registrations) == set(static_quorum.nodes)
 
 
 def test_mock_adds_a_real_controller_as_voter(

@@ -8,6 +8,7 @@ import os
 import signal
 import subprocess
 import sys
+from contextlib import ExitStack
 
 import pytest
 import trio
@@ -19,7 +20,7 @@ from mockcontroller.real_kafka.process import wait_until
 from tests.support.commands.in_process import run
 from tests.support.real_kafka.metadata_versions import MV_3_7_IV0, MV_3_7_IV4
 from tests.support.real_kafka.nodes import RealBroker, add_stale_registration
-from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.real_kafka.voters import create_voters, start_voters
 from tests.support.releases import NEWEST
 
 LEADER_ID = 1
@@ -55,36 +56,39 @@ def assert_rejected(node, controller_id, reason):
     assert trio.run(read_registrations, node) == before
 
 
-def try_upgrade_to_3_7_iv4(quorum):
+def try_upgrade_to_3_7_iv4(leader):
     """Run ``kafka-features upgrade``, and return its exit code."""
     upgrade = ("upgrade", "--feature", f"metadata.version={MV_3_7_IV4}")
-    exit_code, _, _ = run(kafka_features.main, "--bootstrap-controller", quorum.bootstrap, *upgrade)
+    exit_code, _, _ = run(kafka_features.main, "--bootstrap-controller", leader.bootstrap, *upgrade)
     return exit_code
 
 
 @pytest.fixture
-def blocked_quorum(kafka_tools, any_release):
-    """Two voters at 3.7-IV0, with a stale registration that supports no later metadata.version."""
+def blocked_quorum(kafka_tools, any_release, tmp_path):
+    """A leader and a follower at 3.7-IV0, with a stale registration that supports no later metadata.version."""
     kafka_tools(any_release)  # Skips the test if this release cannot run.
     frequent_snapshots = {"metadata.log.max.snapshot.interval.ms": "1000"}
-    with RealQuorum(any_release, node_ids=(1, 2), metadata_version="3.7-IV0", properties=frequent_snapshots) as quorum:
-        add_stale_registration(quorum.active(), STALE_ID, features=RANGES_UP_TO_3_7_IV0)
-        yield quorum
+    voters = create_voters(
+        any_release, (1, 2), "static", tmp_path, metadata_version="3.7-IV0", properties=frequent_snapshots
+    )
+    with ExitStack() as stack:
+        leader = start_voters(voters, stack)
+        add_stale_registration(leader, STALE_ID, features=RANGES_UP_TO_3_7_IV0)
+        yield leader, next(voter for voter in voters if voter is not leader)
 
 
 def test_only_the_stale_controller_is_reregistered_even_if_a_broker_has_its_id(blocked_quorum):
-    leader = blocked_quorum.active()
-    (follower,) = blocked_quorum.followers()
+    leader, follower = blocked_quorum
     assert_rejected(follower, leader.node_id, reason="is the active controller")
     assert_rejected(follower, follower.node_id, reason="is a voter")
     assert_rejected(follower, UNKNOWN_ID, reason="is not registered")
-    assert try_upgrade_to_3_7_iv4(blocked_quorum) == 1
+    assert try_upgrade_to_3_7_iv4(leader) == 1
 
     with RealBroker(leader, node_id=STALE_ID):
         result = reregister(follower, STALE_ID)
         assert result.returncode == 0, result.stderr
         assert f"fetches as {STALE_ID} is a broker" in result.stdout
-        assert try_upgrade_to_3_7_iv4(blocked_quorum) == 0
+        assert try_upgrade_to_3_7_iv4(leader) == 0
 
 
 def pause(observer, *, leader):

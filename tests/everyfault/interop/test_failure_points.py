@@ -8,23 +8,12 @@ complete one.
 from __future__ import annotations
 
 import json
-import os
-import signal
 import subprocess
-from pathlib import Path
+from concurrent.futures import ThreadPoolExecutor
 
-import trio
-
-from kafkaproto.protocol.addresses import Address
-from kafkaproto.protocol.api_keys import ApiKey
-from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.proxy import Tap
-from mockcontroller.real_kafka.tools import Completed
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.everyfault.command.every_fault_runs import EVERY_FAULT
-from tests.support.real_kafka.feature_requests import RANGES_4_4, register
-from tests.support.real_kafka.nodes import wait_until
-from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.real_kafka.nodes import describe_cluster
 from tests.support.releases import NEWEST
 
 REAL_KAFKA = str(EVERY_FAULT.with_name("real-kafka"))
@@ -68,51 +57,23 @@ def test_remove_controller_is_left_half_done_by_a_leader_change(kafka_tools: Get
     )
 
 
-def replace_leader(quorum, leader) -> None:
-    """Pause the leader until a follower is elected, and wait for the quorum to have an active controller."""
-    os.kill(leader.pid, signal.SIGSTOP)
-    try:
-        followers = [node for node in quorum.controllers if node is not leader]
-        follower_ids = {node.node_id for node in followers}
-        wait_until(lambda: all(node.active_id() in follower_ids for node in followers), "a follower is elected")
-    finally:
-        os.kill(leader.pid, signal.SIGCONT)
-    quorum.active()
-
-
-async def unregister_during_leader_change(tools, quorum, leader) -> Completed:
-    """Run Kafka's tool through a proxy that holds UnregisterController until another controller is elected."""
-
-    async def connect(address):
-        stream = await trio.open_tcp_stream(address.host, address.port)
-        send_all = stream.send_all
-
-        async def hold_and_send(frame):
-            if int.from_bytes(frame[4:6]) == ApiKey.UNREGISTER_CONTROLLER:
-                await trio.to_thread.run_sync(replace_leader, quorum, leader)
-            await send_all(frame)
-
-        stream.send_all = hold_and_send
-        return stream
-
-    async with trio.open_nursery() as nursery:
-        proxy = Tap(SchemaSet.bundled(), nursery, exchanged=lambda *_: None, note=print, connect=connect)
-        proxy_address = await proxy.listen(Address("127.0.0.1", port=0), Address.parse(leader.bootstrap))
-        arguments = ("unregister-controller", "--bootstrap-controller", str(proxy_address), "--id", str(STALE_ID))
-        result = await trio.to_thread.run_sync(tools.cluster, *arguments)
-        nursery.cancel_scope.cancel()
-    return result
-
-
-def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
+def test_kafkas_tool_fails_on_a_real_leader_change(kafka_tools: GetKafkaTools, make_real_cluster) -> None:
     """Real controllers confirm the `clean-failure` that every-fault finds with the mock."""
-    tools = kafka_tools(NEWEST)
-    with RealQuorum(NEWEST, folder=tmp_path) as quorum:
-        leader = quorum.active()
-        register(leader, controller_id=STALE_ID, ranges=RANGES_4_4)
+    cluster = make_real_cluster(3000, 3001, 3002, quorum="static", register=f"{STALE_ID}=4.4")
+    held = cluster.fault("UnregisterController", hold=True)
+    arguments = ("unregister-controller", "--bootstrap-controller", cluster.bootstrap, "--id", str(STALE_ID))
 
-        result = trio.run(unregister_during_leader_change, tools, quorum, leader)
+    with ThreadPoolExecutor() as pool:
+        tool = pool.submit(kafka_tools(NEWEST).cluster, *arguments)
+        held.wait()
+        old_leader = cluster.active
+        cluster.pause(old_leader.node_id)
+        cluster.wait_for(lambda: cluster.active_id not in (-1, old_leader.node_id))
+        cluster.resume(old_leader.node_id)
+        cluster.wait_for(lambda: describe_cluster(old_leader.host, old_leader.port).active_id == cluster.active_id)
+        held.release()
+        result = tool.result()
 
-        assert result.returncode == 1
-        assert "NotControllerException" in result.stderr
-        assert STALE_ID in quorum.active().registered()
+    assert result.returncode == 1
+    assert "NotControllerException" in result.stderr
+    assert STALE_ID in cluster.registrations

@@ -15,14 +15,13 @@ from typing import NamedTuple
 import pytest
 import trustme
 
-from mockcontroller import MockController, running
-from mockcontroller.testing.plugin import GetKafkaTools
+from mockcontroller import MockCluster, MockController, running, running_cluster
+from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
 from tests.support.certificates import Certificates
-from tests.support.real_kafka.nodes import RealBroker, RealController
+from tests.support.real_kafka.nodes import CLUSTER_ID, RealBroker, RealController
 from tests.support.releases import NEWEST
 
 from . import secured
-from .real_quorum import RealQuorum
 from .shared_tools import SharedTools
 
 _controller_ids = itertools.count(9000)
@@ -90,12 +89,23 @@ def real_cluster(
         yield RealCluster(controller, broker)
 
 
-@pytest.fixture(scope="session")
-def static_quorum(kafka_tools: GetKafkaTools, tmp_path_factory: pytest.TempPathFactory) -> Iterator[RealQuorum]:
-    """Three 4.4.0 controllers, 3000 to 3002, of a static quorum. Shared: leave them running and registered."""
+@pytest.fixture(scope="module")
+def static_quorum(kafka_tools: GetKafkaTools) -> Iterator[MockCluster]:
+    """Three real 4.4.0 controllers, 3000 to 3002, of a static quorum. Shared: leave them running and registered."""
     kafka_tools(NEWEST)
-    with RealQuorum(NEWEST, folder=tmp_path_factory.mktemp("static-quorum")) as quorum:
-        yield quorum
+    nodes = [f"{node_id}={NEWEST}" for node_id in (3000, 3001, 3002)]
+    with running_cluster(nodes=nodes, quorum="static", cluster_id=CLUSTER_ID, real_nodes=True) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def make_real_cluster(newest_kafka: None, make_mock_cluster: MakeMockCluster) -> Callable[..., MockCluster]:
+    """Starts real controllers of the newest release with these ids, for one test alone. The first one leads."""
+
+    def make(*node_ids: int, **options: object) -> MockCluster:
+        return make_mock_cluster(nodes=[f"{node_id}={NEWEST}" for node_id in node_ids], real_nodes=True, **options)
+
+    return make
 
 
 @pytest.fixture

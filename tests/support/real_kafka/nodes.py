@@ -18,6 +18,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
 
+from mockcontroller import MockController
 from mockcontroller.real_kafka.process import (
     CLUSTER_ID,
     NodeFailedError,
@@ -77,7 +78,7 @@ _READY = ""
 
 
 def add_stale_registration(
-    controller: RealController,
+    controller: RealController | MockController,
     controller_id: int,
     *,
     features: Mapping[str, tuple[int, int]] = FEATURES_OF_4_0,
@@ -97,7 +98,12 @@ def add_stale_registration(
         )
     if listener == "CONTROLLER":
         # The response is sent at the commit, shortly before DescribeCluster shows the change.
-        wait_until(lambda: controller.lists(controller_id), f"controller {controller_id} is listed")
+        wait_until(lambda: _lists(controller, [controller_id]), f"controller {controller_id} is listed")
+
+
+def _lists(controller: RealController | MockController, node_ids: Sequence[int]) -> bool:
+    view = describe_cluster(controller.host, controller.port)
+    return view.error == CLUSTER_AUTHORIZATION_FAILED or view.nodes.keys() >= set(node_ids)
 
 
 @dataclass(frozen=True, slots=True)
@@ -257,10 +263,7 @@ class RealController(ProbedNode):
 
     def lists(self, *node_ids: int) -> bool:
         """Return whether these controllers are registered, or True if that cannot be checked."""
-        if not self.registers:
-            return True
-        view = describe_cluster(self.host, self.port)
-        return view.error == CLUSTER_AUTHORIZATION_FAILED or view.nodes.keys() >= set(node_ids)
+        return not self.registers or _lists(self, node_ids)
 
     def registered(self) -> dict[int, tuple[str, int]]:
         """The registered controllers that have an endpoint on this listener: id → (host, port)."""

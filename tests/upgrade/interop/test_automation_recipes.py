@@ -10,8 +10,8 @@ from mockcontroller import running_cluster
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.support.docs.pages import find_files
 from tests.support.paths import ROOT
-from tests.support.real_kafka.nodes import RealCombined, Voter, random_uuid, reserve_port
-from tests.support.real_kafka.real_quorum import start_voters
+from tests.support.real_kafka.nodes import RealCombined
+from tests.support.real_kafka.voters import create_voters, start_voters
 
 from .stand_in_hosts import running_hosts
 
@@ -61,12 +61,8 @@ class MockNodes:
 def real_hosts(kafka_tools, tmp_path):
     for version in (OLD, MIDDLE, NEW):
         kafka_tools(version)
-    voters = [Voter(node_id, reserve_port(), random_uuid()) for node_id in NODE_IDS]
     properties = {"broker.heartbeat.interval.ms": "200", "log.cleaner.dedupe.buffer.size": "2097152"}
-    nodes = [
-        RealCombined(OLD, node_id, "static", voters=voters, properties=properties, folder=tmp_path / f"node-{node_id}")
-        for node_id in NODE_IDS
-    ]
+    nodes = create_voters(OLD, NODE_IDS, "static", tmp_path, node_class=RealCombined, properties=properties)
     with ExitStack() as stack:
         start_voters(nodes, stack)
         yield stack.enter_context(running_hosts(tmp_path, RealNodes(nodes)))

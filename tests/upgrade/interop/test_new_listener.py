@@ -6,7 +6,7 @@ import pytest
 from javaproperties import dumps
 
 from tests.support.real_kafka.nodes import RealBroker, reserve_port
-from tests.support.real_kafka.real_quorum import RealQuorum
+from tests.support.real_kafka.voters import create_voters, start_voters
 from tests.support.releases import NEWEST
 from tests.support.upgrade.kafka_upgrade_runs import BLOCKED, PASSED, run_json
 
@@ -17,22 +17,22 @@ NEW = "SECURE"
 class Move:
     """Three voters and a broker, whose files and gates use either listener."""
 
-    def __init__(self, quorum, broker, certificates):
-        self.quorum = quorum
+    def __init__(self, controllers, broker, certificates, directory):
+        self.quorum = controllers[0].quorum
         self.broker = broker
-        self.nodes = [*quorum.controllers, broker]
+        self.nodes = [*controllers, broker]
         self.ports = {
-            OLD: {node.node_id: node.port for node in quorum.controllers},
-            NEW: {node.node_id: reserve_port() for node in quorum.controllers},
+            OLD: {node.node_id: node.port for node in controllers},
+            NEW: {node.node_id: reserve_port() for node in controllers},
         }
         self.stores = {**certificates.write_trust_store(), **certificates.write_key_store("127.0.0.1")}
-        client_file = quorum.folder / "client.properties"
+        client_file = directory / "client.properties"
         client_file.write_text(dumps({"security.protocol": "SSL", **certificates.write_trust_store()}))
-        broker_client_file = quorum.folder / "broker-client.properties"
+        broker_client_file = directory / "broker-client.properties"
         broker_client_file.write_text(dumps({"security.protocol": "PLAINTEXT"}))
         clients = f"--command-config {client_file} --broker-command-config {broker_client_file}"
         self.sources = {
-            OLD: f"--bootstrap-controller {quorum.bootstrap}",
+            OLD: f"--bootstrap-controller {self.format_addresses(OLD)}",
             NEW: f"--bootstrap-controller {self.format_addresses(NEW)} {clients}",
         }
 
@@ -48,7 +48,7 @@ class Move:
             if node is not self.broker:
                 listeners = [f"{name}://127.0.0.1:{self.ports[name][node.node_id]}" for name in names]
                 properties["listeners"] = ",".join(listeners)
-            if self.quorum.quorum == "dynamic":
+            if self.quorum == "dynamic":
                 properties["controller.quorum.bootstrap.servers"] = self.format_addresses(names[0])
             else:
                 properties["controller.quorum.voters"] = self.format_addresses(names[0], "{node_id}@127.0.0.1:{port}")
@@ -80,9 +80,10 @@ class Move:
 @pytest.fixture(params=["dynamic", "static"])
 def move(request, newest_kafka, certificates, tmp_path):
     with ExitStack() as stack:
-        quorum = stack.enter_context(RealQuorum(NEWEST, quorum=request.param, folder=tmp_path))
-        broker = stack.enter_context(RealBroker(quorum.controllers[0], folder=tmp_path / "broker"))
-        yield Move(quorum, broker, certificates)
+        controllers = create_voters(NEWEST, (3000, 3001, 3002), request.param, tmp_path)
+        start_voters(controllers, stack)
+        broker = stack.enter_context(RealBroker(controllers[0], folder=tmp_path / "broker"))
+        yield Move(controllers, broker, certificates, tmp_path)
 
 
 def test_advised_rolls_move_the_nodes_to_a_new_listener(move):

@@ -22,8 +22,6 @@ def test_two_standalone_controllers_are_blocked_together_and_healthy_alone(make_
 
 
 def test_all_addresses_of_one_quorum_pass_without_an_assumption(static_quorum):
-    bootstrap = ",".join(controller.bootstrap for controller in static_quorum.controllers)
-
-    code, report = run_json(f"health -C {bootstrap} --wait 60")
+    code, report = run_json(f"health -C {static_quorum.bootstrap} --wait 60")
 
     assert (code, report["assumptions"]) == (PASSED, [])

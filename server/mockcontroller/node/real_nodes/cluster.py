@@ -88,7 +88,13 @@ class RealCluster(BaseCluster):
     @property
     def voter_ids(self) -> Sequence[int]:
         recorded_ids = [voter.voter_id for voter in self.committed.quorum.recorded_voters]
-        return recorded_ids or self._leader_config.voters
+        return recorded_ids or self.leader_config.voters
+
+    @property
+    def leader_config(self) -> NodeConfig:
+        """The config of the last leader, or else of any controller. The voters of a static quorum may differ."""
+        controllers = [node for node in self.plan.nodes if node.is_controller]
+        return next((node for node in controllers if node.node_id == self._follower.leader_id), controllers[0])
 
     @property
     def running_ids(self) -> Collection[int]:
@@ -225,7 +231,7 @@ class RealCluster(BaseCluster):
     async def add(self, entry: str) -> int:
         """Start a further node with empty disks. If it fails, `RealNodeError` has its own error, and it is deleted."""
         check_node_options(check_entry(entry))
-        config = configure_node(self.plan, entry, self._leader_config, self.committed, self.voter_ids, self.cluster_id)
+        config = configure_node(self.plan, entry, self.leader_config, self.committed, self.voter_ids, self.cluster_id)
         node_id = config.node_id
         listeners = self.plan.listeners_of(config)
         check_listeners(listeners)
@@ -361,12 +367,6 @@ class RealCluster(BaseCluster):
 
     def _select_ids(self, *statuses: NodeStatus) -> list[int]:
         return [node_id for node_id, runner in self.runners.items() if runner.status in statuses]
-
-    @property
-    def _leader_config(self) -> NodeConfig:
-        """The config of the last leader, or else of any controller. The voters of a static quorum may differ."""
-        controllers = [node for node in self.plan.nodes if node.is_controller]
-        return next((node for node in controllers if node.node_id == self._follower.leader_id), controllers[0])
 
     def _list_responsive_controllers(self) -> dict[int, Address]:
         return {
