@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from itertools import groupby
 from pathlib import Path
 
@@ -15,7 +15,9 @@ from kafkaupgrade.checks.patches import PATCH_DEFECTS
 from kafkaupgrade.checks.rule_sets import list_all_rules
 from kafkaupgrade.checks.shared_configs import SHARED_CONFIGS
 from mockcontroller.options.faults import PARAMETERS
+from mockcontroller.options.mock_only import MockOnly
 from mockcontroller.options.scenario import list_scenarios
+from mockcontroller.options.table import OPTIONS
 from scripts.pages import REFERENCE, render_table, replace_generated_part
 
 _GUIDES = "../guides/upgrades"
@@ -40,6 +42,7 @@ def render_table_pages() -> dict[Path, str]:
         REFERENCE / "faults.md": _render_fault_parameters(),
         REFERENCE / "glossary.md": _render_levels(),
         REFERENCE / "missing-records.md": _render_record_rules(),
+        REFERENCE / "real-nodes.md": _render_mock_only(),
         REFERENCE / "scenarios.md": _render_scenarios(),
         REFERENCE / "upgrade-rules.md": _render_patch_defects() + _render_rules(),
     }
@@ -65,6 +68,30 @@ def _render_summaries(kind: str, members: Mapping[str, object]) -> str:
 def _render_fault_parameters() -> str:
     rows = [(f"`{parameter.form}`", parameter.otherwise, parameter.help) for parameter in PARAMETERS.values()]
     return render_table(("Parameter", "Default", "Description"), rows)
+
+
+def _render_mock_only() -> str:
+    """Return the tables of what real nodes lack, with one row for each reason, and of the timeouts that they raise."""
+    options = [(f"`{option.flag}`", option.mock_only) for option in OPTIONS.values() if option.mock_only]
+    faults = [
+        (f"`{parameter.spelling}`", parameter.mock_only) for parameter in PARAMETERS.values() if parameter.mock_only
+    ]
+    timeouts = [(f"`{option.flag}`", f"{option.real_lowest:,}") for option in OPTIONS.values() if option.real_lowest]
+    tables = (
+        _render_by_reason("Option", options),
+        _render_by_reason("Fault parameter", faults),
+        _render_by_reason("Call or situation", [feature.value for feature in MockOnly]),
+        "## Shortest timeouts\n",
+        render_table(("Option", "Lowest value on real nodes"), timeouts),
+    )
+    return "\n".join(tables)
+
+
+def _render_by_reason(kind: str, features: Iterable[tuple[str, str]]) -> str:
+    names_by_reason: dict[str, list[str]] = {}
+    for name, reason in features:
+        names_by_reason.setdefault(reason, []).append(name)
+    return render_table((kind, "Reason"), [(", ".join(names), reason) for reason, names in names_by_reason.items()])
 
 
 def _render_levels() -> str:

@@ -45,7 +45,9 @@ SECTIONS = (
     Section("The every_fault fixture", "everyfault.plugin", ["every_fault"]),
     Section("Kafka's own tools", "mockcontroller.real_kafka.tools", ["KafkaTools", "Completed", "KafkaUnavailable"]),
     Section("Real nodes", "mockcontroller.real_kafka.quorum_member", ["JoiningNode"]),
-    Section("Errors of a cluster", "mockcontroller.node.cluster", ["ClusterStateError", "RealBrokerError"]),
+    Section(
+        "Errors of a cluster", "mockcontroller.node.cluster", ["ClusterStateError", "RealBrokerError", "RealNodeError"]
+    ),
     Section("Planning and applying upgrades", "kafkaupgrade"),
     Section("Messages, bytes and JSON", "kafkaproto"),
     Section("Explanations as text", "kafkaproto.explanation.text", ["plain_text", "lines"]),

@@ -30,6 +30,7 @@ from tests.bench import (
     planner,
     proxy,
     real_brokers,
+    real_nodes,
     record_batches,
     request_log,
     rollout,
@@ -54,6 +55,7 @@ _PARTS = (
     planner.PART,
     gates.PART,
     real_brokers.PART,
+    real_nodes.PART,
     request_log.PART,
     rollout.PART,
     rollout_bytes.PART,
@@ -84,6 +86,7 @@ def main() -> int:
         *planner.TARGETS,
         *gates.TARGETS,
         *real_brokers.TARGETS,
+        *real_nodes.TARGETS,
         *proxy.TARGETS,
         *request_log.TARGETS,
         *rollout.TARGETS,
@@ -131,6 +134,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
     if real_brokers.PART in parts:
         yield from real_brokers.measure_rows()
         yield from proxy.measure_rows()
+    if real_nodes.PART in parts:
+        yield from real_nodes.measure_rows()
     if request_log.PART in parts:
         yield from request_log.measure_rows()
     if rollout.PART in parts:

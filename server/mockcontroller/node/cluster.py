@@ -16,7 +16,7 @@ from kafkaproto.common.uuids import random_uuid, uuid_to_text
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.listener.server import OpenListener
 from mockcontroller.node.cluster_nodes import ClusterNodes
-from mockcontroller.node.errors import ClusterStateError, RealBrokerError  # noqa: F401 - the API reference has both here
+from mockcontroller.node.errors import ClusterStateError, RealBrokerError, RealNodeError  # noqa: F401 - public here
 from mockcontroller.node.node_life import Action
 from mockcontroller.node.ports import close_listeners, listen_for_each
 

@@ -40,7 +40,7 @@ UNNEEDED_LIBRARIES = {
     # A dataclass takes a quarter of a millisecond or more to make, a NamedTuple or a plain class far less.
     "dataclasses",
 }
-MAX_OWN_MODULES = 91
+MAX_OWN_MODULES = 92
 """The budget for startup. Each module takes about a third of a millisecond to import."""
 PRINT_MODULES_WHEN_READY = """
 import sys

@@ -36,7 +36,9 @@ BOOTSTRAP_SERVERS = "controller.quorum.bootstrap.servers"
 def is_passed_on(name: str) -> bool:
     """Return whether a real node gets this property as it is. The mock's own rules decide about all others."""
     has_option = name in APPLIED_OPTIONS or name in REQUIRED_OPTIONS or name in APPLIED_CONFIGS
-    return not (has_option or shapes_listeners(name) or MANAGED_PROPERTIES.fullmatch(name))
+    # A 3.9 controller that migrates from ZooKeeper would take over the cluster that it finds there.
+    is_managed = shapes_listeners(name) or MANAGED_PROPERTIES.fullmatch(name) or name.startswith("zookeeper.")
+    return not (has_option or is_managed)
 
 
 def build_properties(
