@@ -1,7 +1,6 @@
 """The processes of real nodes: their build, their errors, and that none of them or their directories remains."""
 
 import json
-import os
 import signal
 import subprocess
 from pathlib import Path
@@ -102,7 +101,7 @@ def test_limit_counts_the_nodes_of_all_clusters(make_mock_cluster, scratch, monk
 def test_node_listens_only_on_loopback(make_mock_controller):
     mock = make_mock_controller(real_nodes=True, roles="broker,controller")
     pid = (mock.backend.runners[3000].process.folder / "node.pid").read_text()
-    sockets = {os.readlink(path) for path in Path(f"/proc/{pid}/fd").iterdir() if path.exists()}
+    sockets = {str(path.readlink()) for path in Path(f"/proc/{pid}/fd").iterdir() if path.exists()}
     rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
     hosts = [row[1].partition(":")[0] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets]
     # The controller listener, the broker listener, and that for replication. Linux writes 127.0.0.1 backwards.

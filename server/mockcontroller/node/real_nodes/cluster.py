@@ -19,6 +19,7 @@ from mockcontroller.node.errors import ClusterStateError, RealNodeError
 from mockcontroller.node.log_directory import DirectoryChange
 from mockcontroller.node.node_life import Action, NodeStatus, find_next_status
 from mockcontroller.node.node_properties import change_properties
+from mockcontroller.node.ports import ListenError
 from mockcontroller.node.process_runner import close_all, wait_until_all_ready
 from mockcontroller.node.property_changes import parse_property_changes
 from mockcontroller.node.real_brokers.restart import choose_version
@@ -133,8 +134,10 @@ class RealCluster(BaseCluster):
         try:
             await self._addresses.reserve_first(self.listeners)
             await self._start_first_nodes()
-        except BaseException:
+        except BaseException as error:
             await self._stop_and_wait()
+            if isinstance(error, OSError) and not isinstance(error, ListenError):
+                raise RealNodeError(str(error)) from error
             raise
 
     async def reset(self) -> None:
@@ -339,9 +342,13 @@ class RealCluster(BaseCluster):
         self._check_not_stopping()
         self.listeners[config.node_id] = self._addresses.get_listeners(config.node_id)
         runner = self.runners[config.node_id] = NodeRunner(self, config, self._addresses, tools)
+        runner.process.supervise_directory()
         return runner
 
     def _begin_launch(self, runner: NodeRunner, *, needs_leader: bool) -> None:
+        if self._follower.leader_id == runner.node_id:
+            # No successor was seen, but a new process never leads at first.
+            self._follower.leader_id = NO_LEADER
         is_ready = self._readiness.build_start_condition(runner, needs_leader=needs_leader)
         runner.launch(self._traffic.build_hooks(runner.config), is_ready)
 

@@ -20,9 +20,9 @@ listen metadata_version node_id nodes num_partitions override quorum real_nodes 
 static_voters topic unclean_leader_election_interval_ms voters
 """
 OPTIONS_THAT_NEED_A_MOCK_ONLY_ONE = """
-allow_everyone_if_no_acl_found command_config connect_to expect_cluster_id metadata_log_max_record_bytes_between_snapshots
-metadata_log_max_snapshot_interval_ms metadata_log_segment_bytes metadata_max_retention_bytes proxy_brokers
-real_broker_property schemas super_users
+allow_everyone_if_no_acl_found command_config connect_to expect_cluster_id
+metadata_log_max_record_bytes_between_snapshots metadata_log_max_snapshot_interval_ms metadata_log_segment_bytes
+metadata_max_retention_bytes proxy_brokers real_broker_property schemas super_users
 """
 
 
