@@ -22,20 +22,22 @@ def side(request, kafka_tools):
     return {"real_nodes": request.param == "real", "behaviour": "vanilla"}
 
 
+@pytest.fixture(scope="class")
+def shared_cluster(side):
+    options = {"register": ["9990=4.0", "9991=4.1", "9992=4.2"], "topic": ["orders:2", "bills:3:1"]}
+    with running_cluster(nodes=[*CONTROLLERS, BROKER], override="num.partitions=4", **options, **side) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def cluster(shared_cluster):
+    shared_cluster.clear()
+    yield shared_cluster
+    shared_cluster.check_faults()
+
+
 class TestOneCluster:
     """These tests share a cluster, and leave its nodes running."""
-
-    @pytest.fixture(scope="class")
-    def shared_cluster(self, side):
-        options = {"register": ["9990=4.0", "9991=4.1", "9992=4.2"], "topic": ["orders:2", "bills:3:1"]}
-        with running_cluster(nodes=[*CONTROLLERS, BROKER], override="num.partitions=4", **options, **side) as cluster:
-            yield cluster
-
-    @pytest.fixture
-    def cluster(self, shared_cluster):
-        shared_cluster.clear()
-        yield shared_cluster
-        shared_cluster.check_faults()
 
     def test_every_node_has_the_initial_state_at_the_start(self, cluster):
         assert cluster.active_id == 2

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import logging
 from bisect import bisect_right
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from itertools import groupby
 from operator import attrgetter
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -66,7 +67,7 @@ class LogFollower:
         self._batches: list[Batch] = []
 
     def list_batches(self, offset: int) -> Sequence[Batch]:
-        """Return the batches from the one that holds the offset on, without those of an idle leader."""
+        """Return the batches from the one that holds the offset on, without the NoOpRecords."""
         return self._batches[bisect_right(self._batches, offset, key=attrgetter("end_offset")) :]
 
     async def run(self, on_poll: Callable[[], None]) -> None:
@@ -147,5 +148,14 @@ class LogFollower:
                 batch = self._reader.read(encoded_batch, Path(METADATA_PARTITION))
                 self.image.replay(batch)
                 self._last_batch_epoch = batch.epoch
-                if not all(isinstance(record.message, NoOpRecord) for record in batch.records):
-                    self._batches.append(batch)
+                self._batches += _omit_no_ops(batch)
+
+
+def _omit_no_ops(batch: Batch) -> Iterator[Batch]:
+    """Yield the parts of a batch between its NoOpRecords, which a busy leader puts beside other records."""
+    offset = batch.base_offset
+    for is_no_op, group in groupby(batch.records, key=lambda record: isinstance(record.message, NoOpRecord)):
+        records = tuple(group)
+        if not is_no_op:
+            yield batch._replace(base_offset=offset, records=records)
+        offset += len(records)
