@@ -6,14 +6,16 @@ leader and a restart of the operator need no code of their own.
 
 import logging
 import time
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass, replace
 from typing import Protocol
 
-from kafkaproto.client import ClientConfig, ClientError, QuorumInfo, RaftEndpoint, Replica
+from kafkaproto.client import ClientConfig, ClientError, QuorumInfo, RaftEndpoint, Replica, UnsupportedByServerError
 from kafkaproto.client.blocking import AdminClient
 
 logger = logging.getLogger(__name__)
+
+READS_PER_WATCH = 20
 
 
 class Platform(Protocol):
@@ -39,7 +41,7 @@ class Reconciler:
     to a few seconds, since a frozen controller can cost each pass that long.
     """
     watch_s: float = 1.0
-    """How long a pass watches which nodes fetch. A running node fetches at least twice a second."""
+    """How long a pass waits for a controller's next fetch. A running node fetches at least twice a second."""
     reregister: bool = False
     """Whether to rewrite a registration that the cluster cannot delete, as on stock Kafka below 4.4-IV2."""
 
@@ -62,9 +64,10 @@ class Reconciler:
             return False
 
     def _take_step(self, admin: AdminClient, desired_ids: set[int], controllers: Mapping[int, RaftEndpoint]) -> bool:
-        quorum = admin.describe_metadata_quorum()
-        time.sleep(self.watch_s)
-        later = admin.describe_metadata_quorum()
+        # The leader holds a fetch for up to 500 ms, and may then count it again although its sender has died.
+        # So only the second watch shows which controllers run.
+        quorum = self._watch_fetches(admin, admin.describe_metadata_quorum(), controllers.keys())
+        later = self._watch_fetches(admin, quorum, controllers.keys())
         # The leader also reports a voter change that is not committed, and that the next leader may undo.
         if later.leader_epoch != quorum.leader_epoch or later.high_watermark < get_leader(quorum).log_end_offset:
             logger.info("waiting for a stable leader that has committed its log")
@@ -106,8 +109,22 @@ class Reconciler:
         # decommissioning it again changes nothing.
         for node in admin.describe_cluster().nodes:
             if node.id not in desired_ids:
-                admin.decommission_controller(node.id, reregister=self.reregister)
+                try:
+                    admin.decommission_controller(node.id, reregister=self.reregister)
+                except UnsupportedByServerError:
+                    logger.warning("controller %d stays registered: this release has no UnregisterController", node.id)
         return len(live_voters) == len(desired_ids)
+
+    def _watch_fetches(self, admin: AdminClient, quorum: QuorumInfo, node_ids: Collection[int]) -> QuorumInfo:
+        """Describe the quorum again, once the replicas of these nodes have fetched or ``watch_s`` has passed."""
+        replicas = [replica for replica in (*quorum.voters, *quorum.observers) if replica.replica_id in node_ids]
+        deadline = time.monotonic() + self.watch_s
+        while True:
+            is_last_read = time.monotonic() >= deadline
+            later = admin.describe_metadata_quorum()
+            if is_last_read or all(is_live(replica, quorum, later) for replica in replicas):
+                return later
+            time.sleep(self.watch_s / READS_PER_WATCH)
 
 
 def get_leader(quorum: QuorumInfo) -> Replica:
