@@ -91,6 +91,15 @@ FORMS = (
         duration="20 minutes",
     ),
     Form(
+        name="operator-test",
+        area="mock",
+        summary="the tests of the example operator on the mock and on real nodes of each release, with their times",
+        command=f"{_ON_RELEASES} python -m tests.interop.operator_times",
+        defaults={"RELEASES": "4.4 4.2 3.9"},
+        needs=KAFKA,
+        duration="an hour on busy cores",
+    ),
+    Form(
         name="histories",
         area="mock",
         summary="random histories of nodes, brokers and partitions, far more than in the tests",

@@ -6,6 +6,7 @@ import logging
 import re
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -123,6 +124,16 @@ def test_guide_to_testing_an_operator_works_beside_the_examples(tmp_path: Path) 
     shutil.copytree(ROOT / "examples", tmp_path, dirs_exist_ok=True)
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read((ROOT / "docs/guides/testing/operator.md").read_text("utf-8"))
+
+
+@pytest.mark.parametrize("release", ["3.9", "4.2"])
+def test_example_operator_passes_on_the_mock_of_an_older_release(release: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("KAFKA_RELEASE", release)
+    command = [sys.executable, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-m", "not extended", "examples"]
+
+    result = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+
+    assert result.returncode == 0, result.stdout
 
 
 def test_rehearsal_of_a_roll_works_on_mock_nodes(tmp_path: Path) -> None:
