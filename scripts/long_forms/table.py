@@ -97,7 +97,7 @@ FORMS = (
         command=f"{_ON_RELEASES} python -m tests.interop.operator_times",
         defaults={"RELEASES": "4.4 4.2 3.9"},
         needs=KAFKA,
-        duration="an hour on busy cores",
+        duration="30 minutes on busy cores",
     ),
     Form(
         name="histories",
