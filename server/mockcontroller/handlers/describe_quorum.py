@@ -14,6 +14,8 @@ new directory id.
 A simulated voter acknowledges every record, so it is reported like a local follower, unless it is a static voter
 without a registration. Other voters that neither run nor fetch have -1 for offset and times.
 
+The high watermark is -1 until the leader has committed the start of its epoch.
+
 Version 2 adds the voters' addresses.
 """
 
@@ -39,7 +41,7 @@ VOTER_IDENTITY_FIRST_VERSION = 2
 """From this version on the response has directory ids and endpoints, which are not ignorable in earlier ones."""
 
 _UNKNOWN = -1
-"""The offset or timestamp of a replica that the leader has no information about."""
+"""An offset or timestamp that the leader has no information about."""
 
 
 @reads(ApiKey.DESCRIBE_QUORUM, operation=AclOperation.DESCRIBE)
@@ -58,7 +60,7 @@ def describe_quorum(node: NodeState, context: RequestContext) -> ReadResult:
         error_message="",
         leader_id=node.leader_id,
         leader_epoch=node.epoch,
-        high_watermark=node.committed.end_offset,
+        high_watermark=node.committed.end_offset if node.is_active else _UNKNOWN,
         current_voters=voters,
         observers=observers,
     )

@@ -83,6 +83,21 @@ async def test_handover_rotates_through_the_voters(autojump_clock: trio.testing.
         assert leader_ids == [3000, 3001, 3002, 3000]
 
 
+async def test_new_leader_has_no_high_watermark_until_the_start_of_its_epoch_is_committed() -> None:
+    committer = HeldCommitter(holding=False)
+    async with running_quorum(VANILLA_NODES, committers={3001: committer}) as quorum:
+        committer.hold()
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(quorum[3001].controller.lead)
+            await committer.held()
+            before_commit, _ = await describe_quorum(quorum[3001])
+            committer.release()
+        after_commit, _ = await describe_quorum(quorum[3001])
+
+        assert (before_commit.leader_id, before_commit.high_watermark) == (3001, -1)
+        assert after_commit.high_watermark == quorum.raft.log.end_offset
+
+
 async def test_active_controller_removes_itself_and_another_leads(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
