@@ -122,6 +122,12 @@ class Leadership:
     def leaderless_s(self) -> float:
         return self._get_leaderless_s(default_s=self._shorten(LEADERLESS_S))
 
+    @property
+    def majority_timeout_s(self) -> float:
+        from mockcontroller.controller.quorum_check import compute_timeout_s
+
+        return compute_timeout_s(self._state)
+
     def call_later(self, seconds: float, event: Callable[[], None]) -> None:
         self._queue.put_later(seconds, event)
 

@@ -20,6 +20,12 @@ PATIENCE = 1.5
 logger = logging.getLogger("mockcontroller.controller")
 
 
+def compute_timeout_s(node: NodeState) -> float:
+    """Return how long the node leads without contact with a majority of its voters."""
+    # Kafka checks no quorum of one voter, even if the leader has removed itself and that voter is down.
+    return float("inf") if len(node.voter_ids) == 1 else PATIENCE * node.config.fetch_timeout_s
+
+
 class QuorumCheck:
     """Tracks when the leader last had contact with each voter, and resigns when a majority is out of contact.
 
@@ -28,7 +34,6 @@ class QuorumCheck:
 
     def __init__(self, state: NodeState, queue: EventQueue, *, resign: Callable[[], None]) -> None:
         self._state = state
-        self._timeout_s = PATIENCE * state.config.fetch_timeout_s
         self._resign = resign
         self._start_time = trio.current_time()
         self._contact_times: dict[int, float] = {}
@@ -56,14 +61,13 @@ class QuorumCheck:
 
     def _get_seconds_left(self) -> float:
         node = self._state
-        # Kafka checks no quorum of one voter, even if the leader has removed itself and that voter is down.
-        if not node.leads or len(node.voter_ids) == 1:
+        if not node.leads:
             return float("inf")
 
         contact_times = sorted(map(self._get_last_contact_time, node.voter_ids))
         # The lower median is the latest time since which a majority has been in contact.
         majority_contact_time = contact_times[(len(contact_times) - 1) // 2]
-        return max(0.0, majority_contact_time + self._timeout_s - trio.current_time())
+        return max(0.0, majority_contact_time + compute_timeout_s(node) - trio.current_time())
 
     def _get_last_contact_time(self, voter_id: int) -> float:
         raft = self._state.raft
@@ -74,7 +78,8 @@ class QuorumCheck:
 
     def _resign_if_expired(self) -> None:
         if self._get_seconds_left() == 0:
-            logger.warning("this node resigns: no fetch from a majority of the voters for %g s", self._timeout_s)
+            timeout_s = compute_timeout_s(self._state)
+            logger.warning("this node resigns: no fetch from a majority of the voters for %g s", timeout_s)
             # Without voters to request votes from, the node keeps leading until the next check.
             self.begin()
             self._resign()

@@ -57,6 +57,11 @@ class Member(Protocol):
         """How long the quorum has no leader after this leader was stopped or removed from the voters."""
         ...
 
+    @property
+    def majority_timeout_s(self) -> float:
+        """How long the node leads without contact with a majority of its voters. Infinite for a sole voter."""
+        ...
+
     def call_later(self, seconds: float, event: Callable[[], None]) -> None:
         """Call ``event`` after a delay, unless the node ends first. A pause extends the delay."""
         ...

@@ -25,6 +25,8 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING, NamedTuple
 
+import trio
+
 from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.metadata.log import InMemoryLog
 from kafkaproto.messages.base import ZERO_UUID
@@ -73,6 +75,7 @@ class Pause:
 
     def __init__(self, broker_endpoints: tuple[Endpoint, ...] | None) -> None:
         self.broker_endpoints = broker_endpoints
+        self.start_time = trio.current_time()
 
 
 class Raft:
@@ -458,13 +461,18 @@ class Raft:
         self._handle_loss(member)
 
     def resume(self, node_id: int) -> None:
-        """Continue a paused member. If no member leads, it stands for election, as after a start."""
+        """Continue a paused member. If no member leads, it stands for election, as after a start.
+
+        A leader has had no contact with its voters, so after a long pause it resigns even if none has replaced it.
+        """
         member = self._members[node_id]
         pause = self.pauses.pop(node_id)
         if pause.broker_endpoints is not None:
             self.broker_state.endpoints[node_id] = pause.broker_endpoints
         self.dead.discard(node_id)
         member.resume()
+        if self.leader is member and trio.current_time() - pause.start_time >= member.majority_timeout_s:
+            self.handover.begin(member, member.leaderless_s, successor_id=node_id)
         if self.leader_id != NO_LEADER:
             self._announce_leader()
         if self.leader is None:

@@ -259,6 +259,19 @@ async def test_paused_leader_responds_once_it_is_resumed(autojump_clock, pause_s
         assert quorum.raft.leader_id == leader_id
 
 
+@pytest.mark.parametrize(("pause_s", "epoch", "code"), [(2.5, 1, ErrorCode.NONE), (3.5, 2, ErrorCode.NOT_CONTROLLER)])
+async def test_leader_without_a_successor_resigns_after_a_long_pause(autojump_clock, pause_s, epoch, code):
+    async with running_voters() as quorum:
+        await quorum.kill(3)
+        quorum.raft.pause(1)
+        await trio.sleep(pause_s)
+        quorum.raft.resume(1)
+
+        assert await quorum[1].unregister_controller(STALE_ID) == code
+        await trio.sleep(SETTLING_S)
+        assert (quorum.raft.leader_id, quorum.raft.epoch) == (1, epoch)
+
+
 async def test_paused_follower_responds_to_a_waiting_request_from_its_old_metadata(autojump_clock):
     async with running_voters() as quorum, trio.open_nursery() as nursery:
 
