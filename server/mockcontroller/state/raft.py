@@ -461,7 +461,7 @@ class Raft:
         self._handle_loss(member)
 
     def resume(self, node_id: int) -> None:
-        """Continue a paused member. If no member leads, it stands for election, as after a start.
+        """Continue a paused member. If no member leads, it stands for election.
 
         A leader has had no contact with its voters, so after a long pause it resigns even if none has replaced it.
         """
@@ -475,7 +475,10 @@ class Raft:
             self.handover.begin(member, member.leaderless_s, successor_id=node_id)
         if self.leader_id != NO_LEADER:
             self._announce_leader()
-        if self.leader is None:
+        if self.leader_id == NO_LEADER and not self.is_handing_over and self.would_elect(node_id, member.voter_ids):
+            # An election takes a moment, so the node is no leader yet for the requests that have waited.
+            self.handover.begin(member, member.leaderless_s, successor_id=node_id)
+        elif self.leader is None:
             member.start_election()
         self._handle_return(member)
 

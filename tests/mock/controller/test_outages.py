@@ -272,6 +272,23 @@ async def test_leader_without_a_successor_resigns_after_a_long_pause(autojump_cl
         assert (quorum.raft.leader_id, quorum.raft.epoch) == (1, epoch)
 
 
+async def test_follower_that_restores_the_majority_rejects_the_write_that_waited_for_it(autojump_clock):
+    async with running_voters() as quorum, trio.open_nursery() as nursery:
+
+        async def resume_later():
+            await trio.sleep(SETTLING_S)
+            quorum.raft.resume(2)
+
+        await quorum.kill(3)
+        quorum.raft.pause(2)
+        nursery.start_soon(resume_later)
+
+        assert await quorum[2].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
+        assert (await describe_cluster(quorum[2])).controller_id == -1
+        await trio.sleep(SETTLING_S)
+        assert await quorum[2].unregister_controller(STALE_ID) == ErrorCode.NONE
+
+
 async def test_paused_follower_responds_to_a_waiting_request_from_its_old_metadata(autojump_clock):
     async with running_voters() as quorum, trio.open_nursery() as nursery:
 
@@ -292,4 +309,5 @@ async def test_paused_followers_do_not_count_for_the_majority(autojump_clock):
         quorum.raft.pause(3)
         assert await quorum[1].unregister_controller(STALE_ID) == ErrorCode.NOT_CONTROLLER
         quorum.raft.resume(2)
+        await trio.sleep(SETTLING_S)
         assert await quorum.active.unregister_controller(STALE_ID) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
