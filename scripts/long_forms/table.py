@@ -88,7 +88,7 @@ FORMS = (
         command="python -m tests.interop.differential.quorum_histories --count {COUNT} --seed={KAFKAPROTO_SEED}",
         defaults={"COUNT": "30"},
         needs=(LINUX, *KAFKA),
-        duration="20 minutes",
+        duration="45 minutes on busy cores",
     ),
     Form(
         name="operator-test",

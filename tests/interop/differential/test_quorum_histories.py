@@ -1,17 +1,30 @@
 """The mock's quorum fails and recovers as three real voters with a broker do."""
 
+from dataclasses import replace
+from functools import partial
+
 import pytest
 
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.interop.differential.quorum_histories.comparison import REGISTRATIONS, StateDifference, compare_responses
+from mockcontroller import running_cluster
+from tests.interop.differential.quorum_histories import cluster
+from tests.interop.differential.quorum_histories.comparison import (
+    REGISTRATIONS,
+    MissingKind,
+    Position,
+    StateDifference,
+    compare_responses,
+)
 from tests.interop.differential.quorum_histories.driver import Outcome
 from tests.interop.differential.quorum_histories.fixed_histories import FIXED_HISTORIES
+from tests.interop.differential.quorum_histories.omissions import is_omitted
 from tests.interop.differential.quorum_histories.races import Moment, find_race
-from tests.interop.differential.quorum_histories.recording import record
+from tests.interop.differential.quorum_histories.recording import History, record
 from tests.interop.differential.quorum_histories.replay import replay
 from tests.interop.differential.quorum_histories.state import RESPONDS, Leadership, NodeState, State
 from tests.interop.differential.quorum_histories.steps import BROKER_ID, CONTROLLER_IDS, Action, Step
 from tests.interop.differential.quorum_histories.transcript import DIRECTORY, Transcript, load_transcript
+from tests.interop.differential.quorum_histories.watcher import NO_CONTROLLER_ID, NO_HIGH_WATERMARK, NOT_LEADER
 
 
 @pytest.mark.usefixtures("silent_mock_log")
@@ -27,6 +40,25 @@ def test_mock_has_the_results_of_kafka(history):
     assert not report.differences, str(report)
 
 
+def run_mock_instead(election_ms, **options):
+    return running_cluster(**options | {"real_nodes": False, "leaderless_ms": election_ms})
+
+
+@pytest.mark.usefixtures("silent_mock_log")
+def test_replay_reports_a_response_that_no_settled_state_has(monkeypatch, tmp_path):
+    history = History("removal", lambda _: [Step(Action.REMOVE_VOTER, 1, 1)])
+    monkeypatch.setattr(cluster, "running_cluster", partial(run_mock_instead, 500))
+    transcript = record(history, tmp_path)
+    assert replay(transcript).differences == []
+
+    monkeypatch.setattr(cluster, "running_cluster", partial(run_mock_instead, 0))
+
+    (difference,) = replay(transcript).differences
+    assert difference.endswith(
+        "only on Kafka does another controller respond to DescribeCluster with the controller id -1"
+    )
+
+
 def build_state(leader_id, epoch):
     nodes = {node_id: NodeState(RESPONDS, features={}) for node_id in (*CONTROLLER_IDS, BROKER_ID)}
     nodes[leader_id] = NodeState(RESPONDS, features={}, leadership=Leadership(epoch, list(CONTROLLER_IDS), []))
@@ -39,7 +71,8 @@ def build_moment(first_step, request, kafka_error):
         Outcome(first_step, {}, state=None, seconds=0),
         Outcome(request, {2: {"errorCode": kafka_error}}, build_state(leader_id=2, epoch=2), seconds=0),
     ]
-    return Moment(Transcript("test", build_state(leader_id=1, epoch=1), outcomes, 0), step_number=2, mock_leader_id=3)
+    transcript = Transcript("test", build_state(leader_id=1, epoch=1), outcomes, seconds=0)
+    return Moment(transcript, step_number=2, mock_leader_id=3, has_mock_elected=True)
 
 
 REMOVE_LEADER = Step(Action.REMOVE_VOTER, 1, 1, settles=False)
@@ -72,3 +105,29 @@ def test_fate_of_a_failed_write_is_open_only_after_a_pause(first_step, is_race):
     difference = StateDifference(REGISTRATIONS, 2, kafka=[1, 2, 3], mock=[1, 2, 3, 91])
 
     assert (find_race(difference, moment) is not None) == is_race
+
+
+@pytest.mark.parametrize("has_mock_elected", [True, False])
+def test_missing_time_without_a_leader_is_a_race_only_if_the_mock_had_no_election(has_mock_elected):
+    moment = build_moment(KILL_FOLLOWER, Step(Action.UNREGISTER, 1, 91), ErrorCode.NONE)
+    missing = MissingKind(Position.CONTROLLER, NO_CONTROLLER_ID)
+
+    race = find_race(missing, replace(moment, has_mock_elected=has_mock_elected))
+
+    assert (race is None) == has_mock_elected
+
+
+@pytest.mark.parametrize(
+    ("position", "kind", "expected"),
+    [
+        (Position.CONTROLLER, NO_HIGH_WATERMARK, True),
+        (Position.LEADER, NO_CONTROLLER_ID, True),
+        (Position.STARTING_CONTROLLER, NO_CONTROLLER_ID, True),
+        (Position.CONTROLLER, NO_CONTROLLER_ID, False),
+        (Position.LEADER, NOT_LEADER, False),
+    ],
+)
+def test_mock_may_omit_only_the_listed_kinds_of_an_election(position, kind, expected):
+    moment = build_moment(REMOVE_LEADER, Step(Action.UNREGISTER, 1, 91), ErrorCode.NOT_CONTROLLER)
+
+    assert is_omitted(MissingKind(position, kind), moment) == expected

@@ -1,37 +1,42 @@
-"""What the driver needs of a cluster, whether that is real or a mock."""
+"""Starts the cluster of a history, by the same call for Kafka and for the mock."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Protocol
+from contextlib import AbstractContextManager
 
-from tests.interop.differential.quorum_histories.steps import Fault
+from mockcontroller import MockCluster, running_cluster
+from tests.interop.differential.quorum_histories.steps import BROKER_ID, BROKER_IDS, CONTROLLER_IDS
+from tests.support.releases import NEWEST_RELEASE
 
-HOST = "127.0.0.1"
-FORWARDING_TIMEOUT = 2.5
-"""How many fetch timeouts the broker waits for a paused controller. Kafka's default of 30 s would slow each history."""
+# These times are multiples of the fetch timeout.
+_FORWARDING_TIMEOUT = 2.5
+"""How long a broker waits for a paused controller. Kafka's default of 30 s would slow each history."""
+_SESSION_TIMEOUT = 4.5
+"""How long a broker may be silent before it is fenced, which is Kafka's default."""
+_LEADERLESS = 0.5
+"""How long an election of the mock takes. A watcher on a busy machine would miss the default."""
 
 
-class Cluster(Protocol):
-    """Three controllers, which begin as the voters of a dynamic quorum, and a broker."""
+def format_node(node_id: int) -> str:
+    """Return a node's entry in the option ``nodes``. Each node has one role."""
+    role = "broker" if node_id in BROKER_IDS else "controller"
+    return f"{node_id}={NEWEST_RELEASE}/vanilla/roles={role}"
 
-    fetch_timeout_s: float
-    """The quorum's fetch timeout, which is the unit of the driver's waits."""
-    ports: Mapping[int, int]
-    """The port at which each node accepts clients."""
-    advertised_ports: Mapping[int, int]
-    """The port at which the other nodes reach each controller."""
 
-    def kill(self, node_id: int) -> object: ...
-
-    def stop(self, node_id: int) -> None: ...
-
-    def pause(self, node_id: int) -> None: ...
-
-    def resume(self, node_id: int) -> None: ...
-
-    def start(self, node_id: int) -> None:
-        """Start a node that is down, and return once it listens."""
-
-    def inject(self, fault: Fault, node_id: int) -> None:
-        """Let the fault hit the next request of its API that this node receives."""
+def running_quorum(
+    *, real_nodes: bool, fetch_timeout_ms: int, has_auto_join: bool, leader_id: int = CONTROLLER_IDS[0]
+) -> AbstractContextManager[MockCluster]:
+    """Run three controllers, which begin as the voters of a dynamic quorum, and a broker."""
+    # The first voter leads.
+    voter_ids = sorted(CONTROLLER_IDS, key=lambda node_id: node_id != leader_id)
+    mock_options = {} if real_nodes else {"leaderless_ms": round(_LEADERLESS * fetch_timeout_ms)}
+    return running_cluster(
+        real_nodes=real_nodes,
+        nodes=[format_node(node_id) for node_id in (*voter_ids, BROKER_ID)],
+        voters=CONTROLLER_IDS,
+        controller_quorum_auto_join_enable=has_auto_join,
+        controller_quorum_fetch_timeout_ms=fetch_timeout_ms,
+        controller_socket_timeout_ms=round(_FORWARDING_TIMEOUT * fetch_timeout_ms),
+        broker_session_timeout_ms=round(_SESSION_TIMEOUT * fetch_timeout_ms),
+        **mock_options,
+    )

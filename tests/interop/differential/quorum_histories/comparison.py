@@ -2,16 +2,29 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
+from enum import StrEnum
 
 from tests.interop.differential.quorum_histories.state import State
+from tests.interop.differential.quorum_histories.steps import BROKER_IDS, Action, Step
 from tests.support.differential.responses import Response, is_closed, normalize
 
 NO_RESPONSE = "no response"
 CONTROLLER_ID = "controller id"
 REGISTRATIONS = "registrations"
 FEATURES = "features"
+
+
+class Position(StrEnum):
+    """What a node is during a step. Watched nodes are compared by that, since any voter may win an election."""
+
+    LEADER = "the leader from before the step"
+    CONTROLLER = "another controller"
+    STARTING_CONTROLLER = "a controller that starts"
+    RESUMING_CONTROLLER = "a controller that resumes"
+    BROKER = "a broker"
+    STARTING_BROKER = "a broker that starts"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,7 +53,18 @@ class StateDifference:
         return f"{self.aspect}{place}: Kafka {self.kafka}, the mock {self.mock}"
 
 
-Difference = ResponseDifference | StateDifference
+@dataclass(frozen=True, slots=True)
+class MissingKind:
+    """Between two settled states, a real node has given a kind of response that no mock node in its position has."""
+
+    position: Position
+    kind: str
+
+    def __str__(self) -> str:
+        return f"only on Kafka does {self.position} respond to {self.kind}"
+
+
+Difference = ResponseDifference | StateDifference | MissingKind
 
 
 def compare_responses(kafka: Mapping[int, Response], mock: Mapping[int, Response]) -> list[ResponseDifference]:
@@ -61,8 +85,25 @@ def _normalize(response: Response) -> Response:
         for topic in normalized["topics"]:
             for partition in topic["partitions"]:
                 partition["currentVoters"].sort(key=lambda replica: replica["replicaId"])
-                partition["observers"].sort(key=lambda replica: replica["replicaId"])
+                partition["observers"].sort(key=lambda replica: (replica["replicaId"], str(replica)))
     return normalized
+
+
+def locate_kinds(kinds: Mapping[int, Iterable[str]], step: Step, leader_id: int | None) -> set[tuple[Position, str]]:
+    """Pair each kind of response with the position of its node. ``leader_id`` is the leader from before the step."""
+    return {(_find_position(node_id, step, leader_id), kind) for node_id in kinds for kind in kinds[node_id]}
+
+
+def _find_position(node_id: int, step: Step, leader_id: int | None) -> Position:
+    action = step.action if step.node == node_id else None
+    is_starting = action in (Action.START, Action.ADD)
+    if node_id in BROKER_IDS:
+        return Position.STARTING_BROKER if is_starting else Position.BROKER
+    if is_starting:
+        return Position.STARTING_CONTROLLER
+    if action == Action.RESUME:
+        return Position.RESUMING_CONTROLLER
+    return Position.LEADER if node_id == leader_id else Position.CONTROLLER
 
 
 def compare_states(kafka: State, mock: State) -> list[StateDifference]:
@@ -88,7 +129,9 @@ def _list_aspects(state: State) -> dict[tuple[str, int | None], object]:
         if node.features is not None:
             aspects[FEATURES, node_id] = node.features
             aspects["error of DescribeCluster", node_id] = node.describe_cluster_error
-        if node.describe_cluster_error == 0:
+        if node.describe_cluster_error == 0 and node_id in BROKER_IDS:
+            aspects["brokers", node_id] = node.brokers
+        elif node.describe_cluster_error == 0:
             aspects[CONTROLLER_ID, node_id] = node.controller_id
             aspects[REGISTRATIONS, node_id] = node.registrations
     return aspects

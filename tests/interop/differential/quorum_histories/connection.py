@@ -8,14 +8,14 @@ import socket
 import kafkaproto
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import LENGTH_BYTES
-from tests.interop.differential.quorum_histories.cluster import HOST
 from tests.support.differential.responses import CLOSED, Response
 from tests.support.real_kafka.kafka_frames import receive_exactly
 
+HOST = "127.0.0.1"
 _SOCKET_TIMEOUT_S = 30.0
 
 
-def receive_frame(connection: socket.socket) -> bytes:
+def _receive_frame(connection: socket.socket) -> bytes:
     """Read a frame with its size prefix. Raises EOFError if the connection closes first."""
     prefix = receive_exactly(connection, LENGTH_BYTES)
     return prefix + receive_exactly(connection, int.from_bytes(prefix))
@@ -38,7 +38,7 @@ class Connection:
         if not readable:
             return None
         try:
-            frame = receive_frame(self._socket)
+            frame = _receive_frame(self._socket)
         except (EOFError, ConnectionError):
             return CLOSED
         return kafkaproto.to_json(kafkaproto.decode_response(frame, self._api_key, self._version).body, self._version)

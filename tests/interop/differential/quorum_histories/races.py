@@ -13,12 +13,14 @@ from tests.interop.differential.quorum_histories.comparison import (
     FEATURES,
     REGISTRATIONS,
     Difference,
+    MissingKind,
     ResponseDifference,
     StateDifference,
 )
 from tests.interop.differential.quorum_histories.state import SILENT, State
-from tests.interop.differential.quorum_histories.steps import BROKER_ID, Action, Step
+from tests.interop.differential.quorum_histories.steps import BROKER_IDS, Action, Step
 from tests.interop.differential.quorum_histories.transcript import Transcript
+from tests.interop.differential.quorum_histories.watcher import NO_CONTROLLER_ID, NOT_LEADER
 from tests.support.differential.responses import Response, is_closed
 
 _VOTER_CHANGES = (Action.ADD_VOTER, Action.REMOVE_VOTER)
@@ -33,6 +35,7 @@ class Moment:
     step_number: int
     mock_leader_id: int | None
     """The leader that the mock has chosen itself."""
+    has_mock_elected: bool
 
     def get_step(self, number: int) -> Step:
         return self.transcript.outcomes[number - 1].step
@@ -49,7 +52,8 @@ class Moment:
         return [*self.list_unsettled_steps_before(number - 1), self.get_step(number - 1)]
 
     def is_sent_to_paused_node(self, number: int) -> bool:
-        return self.list_states_before(number)[0].nodes[self.get_step(number).node].reachability == SILENT
+        node = self.list_states_before(number)[0].nodes.get(self.get_step(number).node)
+        return node is not None and node.reachability == SILENT
 
     def find_deposed_leader(self, number: int) -> int | None:
         """Return the leader that a step's request may reach just after its removal, or at the end of its pause."""
@@ -63,7 +67,7 @@ class Moment:
             step.action == Action.REMOVE_VOTER and step.subject == leader_id
             for step in self.list_unsettled_steps_before(number)
         )
-        return leader_id if is_just_removed and node_id in (leader_id, BROKER_ID) else None
+        return leader_id if is_just_removed and node_id in (leader_id, *BROKER_IDS) else None
 
     def has_waited_for_election(self, number: int) -> bool:
         """Return whether Kafka has elected a leader since the last settled state before a step."""
@@ -89,7 +93,7 @@ def deposed_leader_rejects(difference: Difference, moment: Moment) -> bool:
     errors = {_get_error(difference.kafka), _get_error(difference.mock)}
     if deposed_id is None or len(errors) == 1 or None in errors:
         return False
-    if step.node == BROKER_ID:
+    if step.node in BROKER_IDS:
         # Only a request about the deposed leader can be valid for one leader and not for the other.
         return step.subject == deposed_id and ErrorCode.INVALID_REQUEST in errors
     return ErrorCode.NOT_CONTROLLER in errors and ErrorCode.NONE not in errors
@@ -101,12 +105,16 @@ def broker_keeps_a_deposed_leader(difference: Difference, moment: Moment) -> boo
         return False
     step = moment.get_step(difference.step_number)
     errors = {_get_error(difference.kafka), _get_error(difference.mock)}
-    if step.node != BROKER_ID or step.action not in _VOTER_CHANGES or ErrorCode.NOT_LEADER_OR_FOLLOWER not in errors:
+    if (
+        step.node not in BROKER_IDS
+        or step.action not in _VOTER_CHANGES
+        or ErrorCode.NOT_LEADER_OR_FOLLOWER not in errors
+    ):
         return False
     for outcome in reversed(moment.transcript.outcomes[: difference.step_number - 1]):
         for number, response in outcome.responses.items():
             earlier = moment.get_step(number)
-            if earlier.node == BROKER_ID and earlier.action not in _VOTER_CHANGES and not is_closed(response):
+            if earlier.node == step.node and earlier.action not in _VOTER_CHANGES and not is_closed(response):
                 return _get_error(response) != ErrorCode.NONE and moment.find_deposed_leader(number) is not None
     return False
 
@@ -148,11 +156,23 @@ def _is_undecided(number: int, moment: Moment) -> bool:
     return False
 
 
+def busy_machine_causes_an_election(difference: Difference, moment: Moment) -> bool:
+    """Real voters may hold an election at any time, during which they report no leader."""
+    if not isinstance(difference, MissingKind) or difference.kind not in (NO_CONTROLLER_ID, NOT_LEADER):
+        return False
+    return (
+        moment.has_waited_for_election(moment.step_number)
+        and moment.mock_leader_id is not None
+        and not moment.has_mock_elected
+    )
+
+
 RACES: tuple[Callable[[Difference, Moment], bool], ...] = (
     deposed_leader_rejects,
     broker_keeps_a_deposed_leader,
     response_depends_on_the_winner,
     pause_leaves_a_write_in_doubt,
+    busy_machine_causes_an_election,
 )
 
 

@@ -8,11 +8,13 @@ from contextlib import closing
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from tests.interop.differential.quorum_histories.cluster import running_quorum
 from tests.interop.differential.quorum_histories.driver import Driver
-from tests.interop.differential.quorum_histories.kafka_cluster import running_kafka
 from tests.interop.differential.quorum_histories.state import UNREACHABLE
 from tests.interop.differential.quorum_histories.steps import LEADER, Condition, Step
 from tests.interop.differential.quorum_histories.transcript import Transcript
+
+KAFKA_FETCH_TIMEOUT_MS = 2000
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,15 +23,16 @@ class History:
 
     name: str
     choose_steps: Callable[[Driver], Iterable[Step]]
-    has_hop_faults: bool = False
+    has_auto_join: bool = False
 
 
 def record(history: History, directory: Path) -> Transcript:
-    """Run the history, and save its transcript in the directory, beside a folder with the nodes' logs and data."""
+    """Run the history, and save its transcript in the directory."""
     start = time.monotonic()
+    settings = {"fetch_timeout_ms": KAFKA_FETCH_TIMEOUT_MS, "has_auto_join": history.has_auto_join}
     with (
-        running_kafka(directory / history.name, with_hops=history.has_hop_faults) as cluster,
-        closing(Driver(cluster)) as driver,
+        running_quorum(real_nodes=True, **settings) as cluster,
+        closing(Driver(cluster, **settings)) as driver,
     ):
         initial_state = driver.state
         outcomes = []
@@ -42,7 +45,10 @@ def record(history: History, directory: Path) -> Transcript:
                 crash = f"Kafka's nodes {halted_ids} halted at step {len(outcomes) + 1} ({outcome.step})"
                 break
             outcomes.append(outcome)
-    transcript = Transcript(history.name, initial_state, outcomes, round(time.monotonic() - start, 3), crash)
+            if driver.state.has_leader_without_vote:
+                break
+    seconds = round(time.monotonic() - start, 3)
+    transcript = Transcript(history.name, initial_state, outcomes, seconds, history.has_auto_join, crash)
     transcript.save(directory)
     return transcript
 

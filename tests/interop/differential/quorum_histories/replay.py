@@ -3,34 +3,45 @@
 from __future__ import annotations
 
 import time
+from collections import defaultdict
 from collections.abc import Sequence
 from contextlib import closing
 from dataclasses import dataclass, field
 
+from mockcontroller import MockCluster
 from mockcontroller.embedded.handle import FaultNotTriggeredError
+from tests.interop.differential.quorum_histories.cluster import running_quorum
 from tests.interop.differential.quorum_histories.comparison import (
     FEATURES,
     REGISTRATIONS,
     Difference,
+    MissingKind,
+    Position,
     StateDifference,
     compare_responses,
     compare_states,
+    locate_kinds,
 )
 from tests.interop.differential.quorum_histories.driver import Driver, Outcome
-from tests.interop.differential.quorum_histories.mock_cluster import SimulatedCluster, running_mock
+from tests.interop.differential.quorum_histories.omissions import is_omitted
 from tests.interop.differential.quorum_histories.races import Moment, find_race
 from tests.interop.differential.quorum_histories.state import State
-from tests.interop.differential.quorum_histories.steps import BROKER_ID
+from tests.interop.differential.quorum_histories.steps import BROKER_IDS
 from tests.interop.differential.quorum_histories.transcript import Transcript
 from tests.support.differential.responses import is_closed
 
-FETCH_TIMEOUTS_MS = (40, 400)
-"""The mock's fetch timeout in each attempt. On a busy machine, the first can expire between two steps."""
+FETCH_TIMEOUTS_MS = (40, 400, 2000)
+"""The mock's fetch timeout in each attempt.
+
+On a busy machine, a short one can expire between two steps. A watcher may also miss the shortened elections.
+"""
 
 _LASTING_ASPECTS = {"leader", "voters", REGISTRATIONS, FEATURES}
 """Once one of these differs, later steps would only repeat the difference."""
 
 _LEADER_IS_NO_VOTER = "Kafka's leader is not a voter, a defect whose effects the mock omits (docs/reference/limits.md)"
+
+_KindsByStep = defaultdict[int, set[tuple[Position, str]]]
 
 
 @dataclass(slots=True)
@@ -61,14 +72,16 @@ class Report:
 def replay(transcript: Transcript, fetch_timeouts_ms: Sequence[int] = FETCH_TIMEOUTS_MS) -> Report:
     """Replay with each fetch timeout in turn, until the mock agrees. Return the report of the last attempt."""
     start = time.monotonic()
+    mock_kinds: _KindsByStep = defaultdict(set)
     for fetch_timeout_ms in fetch_timeouts_ms:
+        settings = {"fetch_timeout_ms": fetch_timeout_ms, "has_auto_join": transcript.has_auto_join}
         report = Report(transcript, fetch_timeout_ms)
         try:
             with (
-                running_mock(transcript.initial_state.leader_id, fetch_timeout_ms) as cluster,
-                closing(Driver(cluster)) as driver,
+                running_quorum(real_nodes=False, leader_id=transcript.initial_state.leader_id, **settings) as cluster,
+                closing(Driver(cluster, **settings)) as driver,
             ):
-                _Replay(cluster, driver, report).run()
+                _Replay(cluster, driver, report, mock_kinds).run()
         except (ValueError, FaultNotTriggeredError) as error:
             report.differences.append(f"after step {report.compared_steps}, the mock raised {error!r}")
         if not report.differences:
@@ -78,9 +91,10 @@ def replay(transcript: Transcript, fetch_timeouts_ms: Sequence[int] = FETCH_TIME
 
 
 class _Replay:
-    """One attempt, which fills in its report."""
+    """One attempt, which fills in its report, and adds to the kinds of response that earlier attempts have seen."""
 
-    def __init__(self, cluster: SimulatedCluster, driver: Driver, report: Report) -> None:
+    def __init__(self, cluster: MockCluster, driver: Driver, report: Report, mock_kinds: _KindsByStep) -> None:
+        self._mock_kinds = mock_kinds
         self._cluster = cluster
         self._driver = driver
         self._report = report
@@ -91,23 +105,29 @@ class _Replay:
         for number, kafka in enumerate(transcript.outcomes, start=1):
             mock_before = self._driver.state
             mock = self._driver.run(kafka.step)
-            moment = Moment(transcript, number, mock_leader_id=self._driver.state.leader_id)
+            mock_leader_id = self._driver.state.leader_id
+            has_mock_elected = mock_leader_id is not None and _has_new_epoch(mock_before, self._driver.state)
+            moment = Moment(transcript, number, mock_leader_id, has_mock_elected)
             differences: list[Difference] = [*compare_responses(kafka.responses, mock.responses)]
             if kafka.state is not None:
-                differences += self._follow_election(kafka_before, kafka.state, mock_before)
-                if self._driver.state.leader_id != moment.mock_leader_id and _has_broker_waited(mock, moment):
-                    self._driver.let_broker_find_leader()
+                self._mock_kinds[number] |= locate_kinds(mock.kinds, mock.step, mock_before.leader_id)
+                kafka_kinds = locate_kinds(kafka.kinds, kafka.step, kafka_before.leader_id)
+                missing_kinds = [MissingKind(*missing) for missing in sorted(kafka_kinds - self._mock_kinds[number])]
+                differences += [missing for missing in missing_kinds if not is_omitted(missing, moment)]
+                differences += self._follow_election(kafka_before, kafka.state, has_mock_elected=has_mock_elected)
+                if self._driver.state.leader_id != moment.mock_leader_id:
+                    for broker_id in _find_waiting_brokers(mock, moment):
+                        self._driver.let_broker_find_leader(broker_id)
                 differences += compare_states(kafka.state, self._driver.state)
                 kafka_before = kafka.state
             self._note(differences, kafka, moment)
             if any(isinstance(found, StateDifference) and found.aspect in _LASTING_ASPECTS for found in differences):
                 return
-            leadership = kafka.state and kafka.state.leadership
-            if leadership and kafka.state.leader_id not in leadership.voters:
+            if kafka.state is not None and kafka.state.has_leader_without_vote:
                 self._report.notes.append(f"the comparison ends at step {number}: {_LEADER_IS_NO_VOTER}")
                 return
 
-    def _follow_election(self, kafka_before: State, kafka: State, mock_before: State) -> list[Difference]:
+    def _follow_election(self, kafka_before: State, kafka: State, *, has_mock_elected: bool) -> list[Difference]:
         """Let the winner of Kafka's election lead the mock. Return a difference if only the mock has held one.
 
         Any voter with a complete log may win, and a busy machine can cause an election at any time.
@@ -115,7 +135,6 @@ class _Replay:
         mock = self._driver.state
         if mock.leadership is None or kafka.leader_id not in mock.leadership.voters:
             return []
-        has_mock_elected = _has_new_epoch(mock_before, mock)
         if mock.leader_id != kafka.leader_id or (_has_new_epoch(kafka_before, kafka) and not has_mock_elected):
             self._cluster.elect(kafka.leader_id)
             self._driver.settle()
@@ -133,14 +152,14 @@ class _Replay:
                 self._report.differences.append(text)
 
 
-def _has_broker_waited(outcome: Outcome, moment: Moment) -> bool:
-    """Return whether a forwarded request has waited for this step's election, so that the broker knows its winner."""
-    return any(
-        moment.get_step(number).node == BROKER_ID
-        and not is_closed(response)
-        and (number < moment.step_number or moment.list_unsettled_steps_before(number))
+def _find_waiting_brokers(outcome: Outcome, moment: Moment) -> set[int]:
+    """Return the brokers whose forwarded request has waited for this step's election, so that they know its winner."""
+    waiting_ids = {
+        moment.get_step(number).node
         for number, response in outcome.responses.items()
-    )
+        if not is_closed(response) and (number < moment.step_number or moment.list_unsettled_steps_before(number))
+    }
+    return waiting_ids.intersection(BROKER_IDS)
 
 
 def _has_new_epoch(before: State, after: State) -> bool:

@@ -22,6 +22,7 @@ class Transcript:
     initial_state: State
     outcomes: list[Outcome]
     seconds: float
+    has_auto_join: bool = False
     crash: str | None = None
     """Why the history ended early, if a real node halted by itself. That step has no outcome."""
 
@@ -38,6 +39,7 @@ def load_transcript(path: Path) -> Transcript:
             responses={int(number): response for number, response in outcome["responses"].items()},
             state=outcome["state"] and _parse_state(outcome["state"]),
             seconds=outcome["seconds"],
+            kinds={int(node_id): kinds for node_id, kinds in outcome["kinds"].items()},
         )
         for outcome in data["outcomes"]
     ]
