@@ -230,6 +230,8 @@ class RealCluster(BaseCluster):
                 self.plan = self.plan.with_node(previous_config)
                 process.tools, process.data_folder, runner.own_properties = previous
                 raise
+            # A handle lists the nodes in the order of their last starts, as on the mock.
+            self.runners[node_id] = self.runners.pop(node_id)
 
     async def add(self, entry: str) -> int:
         """Start a further node with empty disks. If it fails, `RealNodeError` has its own error, and it is deleted."""
@@ -317,7 +319,8 @@ class RealCluster(BaseCluster):
         self._traffic.only_candidate_id = first.node_id
         for runner in runners:
             runner.process.format_disks(runner.config, voters if runner.node_id in first.voters else ())
-            if runner.node_id == first.node_id:
+            # A single voter elects itself at once, and on 3.9 it fails if it starts as a candidate.
+            if runner.node_id == first.node_id and len(first.voters) > 1:
                 runner.process.make_candidate()
             self._begin_launch(runner, needs_leader=True)
         await wait_until_all_ready(runners)
