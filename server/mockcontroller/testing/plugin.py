@@ -370,9 +370,10 @@ def pytest_runtest_makereport(
         return
     report = outcome.get_result()
     if report.failed and call.excinfo is not None and (reason := _find_skip_reason(call.excinfo.value)):
-        path, line_index, _ = item.reportinfo()
+        # pytest-trio has replaced the test's function by now, so only the stored location is still right.
+        _, line_index, _ = item.location
         report.outcome = "skipped"
-        report.longrepr = (os.fspath(path), (line_index or 0) + 1, f"Skipped: {reason}")
+        report.longrepr = (os.fspath(item.path), (line_index or 0) + 1, f"Skipped: {reason}")
     process_module = sys.modules.get("mockcontroller.real_kafka.process")
     if report.failed and process_module is not None:
         report.sections += [(f"log of {node}", node.log_tail()) for node in process_module.running_nodes()]

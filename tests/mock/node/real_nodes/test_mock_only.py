@@ -136,5 +136,5 @@ def test_pytest_skips_exactly_the_tests_that_need_the_mock(pytester):
     result = pytester.runpytest("--real-nodes", "-rs")
     result.assert_outcomes(skipped=3, passed=2, failed=1)
     for feature in ("tls", "seed", "a patched node"):
-        result.stdout.fnmatch_lines([f"SKIPPED*: {feature} needs the mock: *"])
+        result.stdout.fnmatch_lines([f"SKIPPED * test_pytest_skips_*.py:*: {feature} needs the mock: *"])
     assert Plan.of({}).real_nodes is None
