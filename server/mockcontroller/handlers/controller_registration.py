@@ -25,6 +25,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kafkaproto.common.constants import AclOperation, SecurityProtocol
+from kafkaproto.kraft.controller_rules.release_changes import IGNORED_ZK_MIGRATION_READY
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.kraft.metadata.registrations import ControllerRegistration, Endpoint, FeatureRange
 from kafkaproto.messages import ControllerRegistrationRequest, ControllerRegistrationResponse
@@ -33,6 +34,7 @@ from kafkaproto.messages.controller_registration_request import Listener as Cont
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
+from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import writes
@@ -71,7 +73,7 @@ def controller_registration(node: NodeState, context: RequestContext) -> Control
     registration = ControllerRegistration(
         controller_id=request.controller_id,
         incarnation_id=request.incarnation_id,
-        zk_migration_ready=request.zk_migration_ready,
+        zk_migration_ready=request.zk_migration_ready and not is_since(node.config.release, IGNORED_ZK_MIGRATION_READY),
         endpoints=endpoints_of(request.listeners),
         features=features,
     )

@@ -67,6 +67,7 @@ def test_reregistering_twice_writes_one_record_that_unblocks_the_upgrade(release
 
 
 def test_decommissioned_registration_gains_a_missing_feature_and_keeps_its_other_fields():
+    """Only a leader of 3.9 stores ZkMigrationReady."""
     request = ControllerRegistrationRequest(
         controller_id=7,
         zk_migration_ready=True,
@@ -76,7 +77,10 @@ def test_decommissioned_registration_gains_a_missing_feature_and_keeps_its_other
             for name in ("vendor.version", DECOMMISSION_MARKER)
         ],
     )
-    with running(**VANILLA_OPTIONS) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+    with (
+        running(release="3.9", behaviour="vanilla") as mock,
+        AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
+    ):
         admin.request(request, ControllerRegistrationResponse)
         old = mock.registrations[7]
         new = admin.decommission_controller(7, reregister=True).record

@@ -43,8 +43,8 @@ UNUSUAL_FEATURES = (
     FeatureRange("metadata.version", lowest=7, highest=31),
 )
 
-BYTES_BEFORE_FEATURES = "0000270600112233445566778899aabbccddeeff01020b434f4e54524f4c4c455202682385000100"
-"""Version 0 of the RegisterControllerRecord from `build_registration`, up to its features."""
+BYTES_BEFORE_FEATURES = "0000270600112233445566778899aabbccddeeff{:02x}020b434f4e54524f4c4c455202682385000100"
+"""Version 0 of the record from `build_registration`, up to its features, with a place for ZkMigrationReady."""
 
 
 def build_registration(features):
@@ -54,10 +54,10 @@ def build_registration(features):
     )
 
 
-def spell_record(features):
+def spell_record(features, *, zk_migration_ready=True):
     """Return the expected bytes of the record in hex, without using the codec. Compact lengths have 1 added."""
     no_tagged_fields = "00"
-    text = f"{BYTES_BEFORE_FEATURES}{len(features) + 1:02x}"
+    text = f"{BYTES_BEFORE_FEATURES.format(zk_migration_ready)}{len(features) + 1:02x}"
     for feature in features:
         name = f"{len(feature.name) + 1:02x}{feature.name.encode().hex()}"
         text += f"{name}{feature.lowest:04x}{feature.highest:04x}{no_tagged_fields}"
@@ -122,7 +122,6 @@ async def test_e1_decommissioning_changes_only_the_features_of_a_registration(en
     request = ControllerRegistrationRequest(
         controller_id=STALE_ID,
         incarnation_id=INCARNATION,
-        zk_migration_ready=True,
         listeners=[Listener(name="CONTROLLER", host="h", port=9093, security_protocol=SSL)],
         features=[
             Feature(name=feature.name, min_supported_version=feature.lowest, max_supported_version=feature.highest)
@@ -131,11 +130,12 @@ async def test_e1_decommissioning_changes_only_the_features_of_a_registration(en
     )
     async with running_controller(release="4.2", encoding=encoding) as peer:
         await peer.reply(request)
-        assert encode_record(peer.registration(STALE_ID)) == spell_record(FEATURES_OF_4_0)
+        assert encode_record(peer.registration(STALE_ID)) == spell_record(FEATURES_OF_4_0, zk_migration_ready=False)
 
         assert await peer.unregister_controller(STALE_ID) == ErrorCode.NONE
 
-        assert encode_record(peer.registration(STALE_ID)) == spell_record([*features_before_marker, MARKER])
+        marked_record = spell_record([*features_before_marker, MARKER], zk_migration_ready=False)
+        assert encode_record(peer.registration(STALE_ID)) == marked_record
 
 
 async def test_d15_patched_node_writes_only_records_that_an_unpatched_node_can_read():

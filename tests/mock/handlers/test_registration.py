@@ -85,11 +85,12 @@ async def test_d3_registering_again_removes_the_marker_and_the_widened_ranges(ne
         assert peer.registration(STALE_ID).incarnation_id == next_incarnation
 
 
-async def test_zk_migration_ready_is_stored():
-    async with running_controller() as peer:
+@pytest.mark.parametrize(("release", "is_stored"), [("3.9", True), ("4.0", False), ("4.4", False)])
+async def test_zk_migration_ready_is_stored_only_before_4_0(release, is_stored):
+    async with running_controller(release=release) as peer:
         await register(peer, ControllerRegistrationRequest(controller_id=STALE_ID, zk_migration_ready=True))
 
-        assert peer.registration(STALE_ID).zk_migration_ready
+        assert peer.registration(STALE_ID).zk_migration_ready is is_stored
 
 
 async def test_repeated_listener_keeps_its_first_position_and_its_last_address():
