@@ -86,8 +86,11 @@ def _restore_logging() -> Iterator[None]:
 
 
 @pytest.fixture
-def short_guard_waits(monkeypatch):
+def short_guard_waits(monkeypatch, pytestconfig):
     """Shorten the waits of the checks that Kafka's tools make before and after a change."""
+    if pytestconfig.getoption("real_nodes"):
+        # An idle real node fetches only twice a second, so a shorter check would take it for a dead one.
+        return
     monkeypatch.setattr("kafkaproto.client.fetch_activity.WATCH_S", 0.1)
     monkeypatch.setattr("kafkaproto.client.fetch_activity.DETECTION_S", 0)
     monkeypatch.setattr("kafkaproto.client.controller_status._PUBLISH_S", 0)

@@ -66,6 +66,11 @@ def test_dry_run_adds_no_voter(cluster_with_observer: MockCluster, tmp_path: Pat
 def test_reachable_observer_becomes_a_voter(cluster_with_observer: MockCluster, tmp_path: Path) -> None:
     result = _add_controller(cluster_with_observer, tmp_path)
     assert result == (0, f"Added {_describe_observer(cluster_with_observer)}\n", "")
+    assert sorted(voter.voter_id for voter in find_last_voters(cluster_with_observer).voters) == [3000, 3001, 3002]
+
+
+def test_leader_probes_the_new_voter_and_lists_it_last(cluster_with_observer: MockCluster, tmp_path: Path) -> None:
+    assert _add_controller(cluster_with_observer, tmp_path).code == 0
     assert [voter.voter_id for voter in find_last_voters(cluster_with_observer).voters] == [3000, 3002, 3001]
     # The leader sends one ApiVersions request to open the connection, and another to check the new voter.
     assert list_received_keys(cluster_with_observer, node_id=3001) == [ApiKey.API_VERSIONS] * 2

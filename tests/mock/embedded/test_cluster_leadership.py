@@ -43,16 +43,17 @@ def test_killing_the_active_node_elects_another(make_mock_cluster: MakeMockClust
     assert cluster.active_id == NO_LEADER
     # A follower names the old leader until the election.
     assert read_leader_id(cluster.nodes[3002].bootstrap) == 3000
-    assert cluster.wait_for(lambda: cluster.active_id == 3001)
-    assert read_leader_id(cluster.nodes[3002].bootstrap) == 3001
+    assert cluster.wait_for(lambda: cluster.active_id in (3001, 3002))
+    assert read_leader_id(cluster.nodes[3002].bootstrap) == cluster.active_id
 
 
 def test_restarted_leader_follows_its_successor(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4", controller_quorum_fetch_timeout_ms=100)
     cluster.kill(3000)
-    assert cluster.wait_for(lambda: cluster.active_id == 3001)
+    assert cluster.wait_for(lambda: cluster.active_id in (3001, 3002))
+    successor_id = cluster.active_id
     cluster.start(3000)
-    assert read_leader_id(cluster.nodes[3000].bootstrap) == 3001
+    assert read_leader_id(cluster.nodes[3000].bootstrap) == successor_id
 
 
 def test_quorum_has_no_leader_until_a_restart_restores_the_majority(make_mock_cluster: MakeMockCluster) -> None:

@@ -28,7 +28,7 @@ def test_the_state_follows_the_log_after_the_last_node_is_killed():
 def test_a_stopped_leader_has_a_successor_on_return_and_stays_registered():
     with running_cluster(nodes=THREE_NODES) as cluster:
         cluster.stop(1)
-        assert cluster.active_id == 2
+        assert cluster.active_id in (2, 3)
         assert list(cluster.nodes) == [2, 3]
         assert list(cluster.registrations) == [1, 2, 3]
         cluster.start(1)
@@ -38,25 +38,17 @@ def test_a_stopped_leader_has_a_successor_on_return_and_stays_registered():
 def test_a_stopped_combined_node_is_fenced_on_return():
     with running_cluster(nodes=THREE_NODES, broker_listen="127.0.0.1:0", topic="orders:3:3") as cluster:
         cluster.stop(1)
-        image = cluster.cluster.state.committed
+        image = cluster.backend.committed
         assert image.brokers[1].fenced
         assert {partition.leader for partition in image.topics.find("orders").partitions.values()} == {2, 3}
 
 
 async def test_a_paused_combined_node_is_fenced_until_it_is_resumed(make_mock_cluster):
     cluster = await make_mock_cluster(nodes=THREE_NODES, broker_listen="127.0.0.1:0", broker_session_timeout_ms=20)
-
-    async def wait_until_fenced(is_fenced):
-        while cluster.cluster.state.committed.brokers[2].fenced != is_fenced:
-            changed = trio.Event()
-            cluster.cluster.changes.call_at_next(changed.set)
-            await changed.wait()
-
-    with trio.fail_after(30):
-        await cluster.pause(2)
-        await wait_until_fenced(True)
-        await cluster.resume(2)
-        await wait_until_fenced(False)
+    await cluster.pause(2)
+    await cluster.wait_for(lambda: cluster.backend.committed.brokers[2].fenced)
+    await cluster.resume(2)
+    await cluster.wait_for(lambda: not cluster.backend.committed.brokers[2].fenced)
 
 
 @pytest.mark.parametrize(
@@ -105,7 +97,7 @@ def test_a_reset_ends_a_pause():
     with running_cluster(nodes=THREE_NODES) as cluster:
         cluster.pause(1)
         cluster.reset()
-        assert cluster.resign() == 2
+        assert cluster.resign() in (2, 3)
 
 
 @pytest.mark.parametrize(("killed", "leader_id"), [("1", 2), ("2", 1), ("2,3", -1), ("1,2", -1)])

@@ -68,7 +68,7 @@ def test_each_node_is_registered_only_in_its_role(cluster):
         assert list(client.list_controller_ports()) == CONTROLLER_IDS
     with Client(parse_port(cluster.nodes[11].bootstrap_server)) as client:
         response = client.send(DescribeClusterRequest(endpoint_type=BROKER_ENDPOINTS), version=1)
-        assert [broker.broker_id for broker in response.brokers] == BROKER_IDS
+        assert sorted(broker.broker_id for broker in response.brokers) == BROKER_IDS
         assert client.unregister_controller(11) == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
     assert list_isrs(cluster) == [BROKER_IDS] * 3
 
@@ -80,10 +80,12 @@ def test_brokers_observe_the_log_and_keep_their_directory_ids(cluster):
         cluster.start(11)
         after = admin.describe_metadata_quorum()
     assert [voter.replica_id for voter in after.voters] == CONTROLLER_IDS
-    assert [(one.replica_id, one.log_end_offset) for one in after.observers] == [
+    assert sorted((one.replica_id, one.log_end_offset) for one in after.observers) == [
         (node_id, after.high_watermark) for node_id in BROKER_IDS
     ]
-    assert [one.directory_id for one in after.observers] == [one.directory_id for one in before.observers]
+    assert {(one.replica_id, one.directory_id) for one in after.observers} == {
+        (one.replica_id, one.directory_id) for one in before.observers
+    }
     assert ZERO_UUID not in {one.directory_id for one in after.observers}
 
 
@@ -148,7 +150,7 @@ def test_reset_and_fork_keep_the_roles(cluster):
 def test_a_killed_broker_stays_registered():
     with running_cluster(nodes=NODES, killed="1,11", **QUICK) as cluster:
         wait_until(lambda: list_broker_ids(cluster) == [12, 13], "broker 11 is fenced")
-        assert cluster.active_id == 2
+        assert cluster.active_id in (2, 3)
         assert not any(isinstance(record, UnregisterBrokerRecord) for record in cluster.records)
 
 

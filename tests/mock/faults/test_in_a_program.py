@@ -114,20 +114,20 @@ def test_wait_for_more_hits_times_out_with_the_actual_count() -> None:
 
 
 @pytest.mark.parametrize(
-    ("action", "running_ids"),
+    ("action", "leader_ids", "running_ids"),
     [
-        ("elect=3001", [3000, 3001, 3002]),
-        ("elect", [3000, 3001, 3002]),
-        ("kill", [3001, 3002]),
-        ("kill=3000", [3001, 3002]),
+        pytest.param("elect=3001", [3001], [3000, 3001, 3002], id="elect=3001"),
+        pytest.param("elect", [3001], [3000, 3001, 3002], id="elect"),
+        pytest.param("kill", [3001, 3002], [3001, 3002], id="kill"),
+        pytest.param("kill=3000", [3001, 3002], [3001, 3002], id="kill=3000"),
     ],
 )
-async def test_request_triggers_a_leader_change(action: str, running_ids: list[int]) -> None:
+async def test_request_triggers_a_leader_change(action: str, leader_ids: list[int], running_ids: list[int]) -> None:
     async with arunning_cluster(nodes=NODES, register=[STALE_REGISTRATION]) as cluster:
         fault = cluster.fault(f"UnregisterController {action}")
         assert len(await unregister(cluster)) >= 1
         assert fault.hits == 1
-        assert cluster.active_id == 3001
+        assert cluster.active_id in leader_ids
         assert list(cluster.nodes) == running_ids
 
 

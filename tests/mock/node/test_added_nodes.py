@@ -15,7 +15,7 @@ THREE_NODES = "1=4.4,2=4.4,3=4.4"
 
 @pytest.fixture
 def cluster(make_mock_cluster):
-    return make_mock_cluster(nodes=separate_roles(), topic="orders:3:3", leaderless_ms=0)
+    return make_mock_cluster(nodes=separate_roles(), topic="orders:3:3")
 
 
 def test_added_controller_registers_and_observes(cluster):
@@ -102,14 +102,14 @@ def test_old_directory_id_becomes_a_dead_voter_under_the_leader_that_has_seen_it
 
 
 def test_broker_with_a_replaced_disk_registers_another_directory(cluster):
-    old_directories = cluster.cluster.state.committed.brokers[13].log_dirs
+    old_directories = cluster.backend.committed.brokers[13].log_dirs
     cluster.stop(13)
     cluster.delete(13)
-    assert cluster.cluster.state.committed.brokers[13].fenced
+    assert cluster.backend.committed.brokers[13].fenced
 
     cluster.add("13=4.4/roles=broker")
 
-    broker = cluster.cluster.state.committed.brokers[13]
+    broker = cluster.backend.committed.brokers[13]
     assert not broker.fenced
     assert broker.log_dirs != old_directories
 
@@ -118,7 +118,7 @@ def test_controller_of_a_static_quorum_observes_until_the_others_list_it(make_mo
     cluster = make_mock_cluster(nodes=THREE_NODES, quorum="static")
     cluster.add("4=4.4")
 
-    assert cluster.cluster.nodes[4].config.static_voters == (1, 2, 3, 4)
+    assert cluster.backend.plan.get_node(4).static_voters == (1, 2, 3, 4)
     voters, observers = describe_quorum(cluster)
     assert (list(voters), list(observers)) == ([1, 2, 3], [4])
 
