@@ -100,6 +100,14 @@ FORMS = (
         duration="30 minutes on busy cores",
     ),
     Form(
+        name="portable-test",
+        area="mock",
+        summary="the mock's own tests of the quorum and of API key 94, on real nodes",
+        command="pytest -q --real-nodes @tests/mock/portable_tests.txt",
+        needs=(LINUX, *KAFKA),
+        duration="25 minutes on busy cores",
+    ),
+    Form(
         name="histories",
         area="mock",
         summary="random histories of nodes, brokers and partitions, far more than in the tests",

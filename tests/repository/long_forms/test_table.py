@@ -35,7 +35,7 @@ def test_command_names_existing_paths_modules_targets_and_options(form):
     if program == "make":
         assert f"\n{arguments[0]}: " in MAKEFILE
     elif Path(program).name == "pytest":
-        paths = [ROOT / word for word in arguments if "/" in word]
+        paths = [ROOT / word.removeprefix("@") for word in arguments if "/" in word]
         assert paths
         assert [path for path in paths if not path.exists()] == []
     else:
