@@ -104,8 +104,8 @@ def test_node_listens_only_on_loopback(make_mock_controller):
     sockets = {str(path.readlink()) for path in Path(f"/proc/{pid}/fd").iterdir() if path.exists()}
     rows = [line.split() for table in Path("/proc/net").glob("tcp*") for line in table.read_text().splitlines()[1:]]
     hosts = [row[1].partition(":")[0] for row in rows if row[3] == "0A" and f"socket:[{row[9]}]" in sockets]
-    # The controller listener, the broker listener, and that for replication. Linux writes 127.0.0.1 backwards.
-    assert [host[-8:] for host in hosts] == ["0100007F"] * 3
+    # The controller listener and the broker listener. Linux writes 127.0.0.1 backwards.
+    assert [host[-8:] for host in hosts] == ["0100007F"] * 2
 
 
 def test_kafka_home_runs_the_build_and_writes_nothing_into_it(kafka_tools, tmp_path):

@@ -3,11 +3,12 @@
 import socket
 
 import pytest
+from confluent_kafka import Producer
 
 from kafkaproto.client import AdminError
 from kafkaproto.client.blocking import AdminClient
 from mockcontroller import MockOnlyError, running_cluster
-from tests.support.mocks.control_port import control_port
+from tests.support.mocks.control_port import TIMEOUT_S, control_port
 from tests.support.mocks.layouts import describe_quorum
 from tests.support.mocks.requests import send
 from tests.support.releases import NEWEST, NEWEST_RELEASE
@@ -169,6 +170,37 @@ async def test_trio_test_gets_the_same_handle(side, make_mock_controller):
     assert await mock.kill(3000) == -1
     await mock.start(3000)
     assert list(mock.registrations) == [3000]
+
+
+def test_controller_whose_list_lacks_the_leader_runs_without_registering(side, make_mock_cluster):
+    cluster = make_mock_cluster(nodes=CONTROLLERS[0], quorum="static", **side)
+    cluster.add(f"4={NEWEST_RELEASE}/static-voters=4+5")
+    assert (list(cluster.nodes), list(cluster.registrations)) == ([2, 4], [2])
+
+
+@pytest.mark.parametrize("version", [NEWEST, "3.9.1"])
+def test_traffic_between_real_brokers_is_neither_recorded_nor_hit(kafka_tools, make_mock_cluster, version):
+    kafka_tools(version)
+    cluster = make_mock_cluster(
+        nodes=f"1={version}/roles=broker+controller,2={version}/roles=broker",
+        topic="orders:2:2",
+        override=["transaction.state.log.num.partitions=2"],
+        real_nodes=True,
+    )
+    fetch_fault = cluster.fault("Fetch", drop="before", times=None, optional=True)
+    cluster.fault("Produce", error="NOT_LEADER_OR_FOLLOWER")
+
+    producer = Producer({"bootstrap.servers": cluster.bootstrap_server, "transactional.id": "t", "client.id": "mine"})
+    producer.init_transactions(TIMEOUT_S)
+    # The second transaction can begin only once the coordinator has sent the markers of the first.
+    for _ in range(2):
+        producer.begin_transaction()
+        for partition in range(2):
+            producer.produce("orders", b"order", partition=partition)
+        producer.commit_transaction(TIMEOUT_S)
+
+    assert fetch_fault.hits == 0
+    assert {request.client_id for request in cluster.received} == {"mine"}
 
 
 def test_real_nodes_reject_each_call_that_needs_the_mock(newest_kafka, make_mock_cluster):

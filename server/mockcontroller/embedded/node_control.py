@@ -55,7 +55,8 @@ class _AsyncNodeControl(_AsyncHandle):
     async def resume(self, node_id: int) -> None:
         """Continue a paused node or real broker, and return at once. It handles the requests that have waited.
 
-        `wait_until_in_sync` waits for a real broker's recovery.
+        A leader that was paused for 1.5 fetch timeouts resigns, and a node that restores the majority is elected only
+        after ``leaderless_ms``. `wait_until_in_sync` waits for a real broker's recovery.
         """
         await self._cluster.resume(node_id)
 

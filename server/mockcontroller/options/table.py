@@ -363,8 +363,8 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         ),
         Option(
             "leaderless_ms", "N",
-            "how long the quorum has no leader after its leader was stopped or removed from the voters; if given, it "
-            "also applies to elect and resign",
+            "how long the quorum has no leader after its leader was stopped or removed from the voters; it also "
+            "passes before a resumed node is elected; if given, it applies to elect and resign too",
             NUMBER, otherwise="50, or less with a lower fetch timeout; 0 for elect and resign", lowest=0,
             mock_only="a real election takes its own time",
         ),

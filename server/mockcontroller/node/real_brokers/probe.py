@@ -57,13 +57,15 @@ async def accepts_connections(addresses: Iterable[Address]) -> bool:
     return True
 
 
-async def has_applied(settings: Mapping[str, str], broker: BrokerRegistration, offset: int, topics: Topics) -> bool:
+async def has_applied(
+    settings: Mapping[str, str], broker: BrokerRegistration, offset: int, topics: Topics, address: Address | None = None
+) -> bool:
     """Return whether the broker has the metadata up to ``offset``, and serves the partitions that it leads.
 
-    ``settings`` are the client settings for its inter-broker listener. A broker that does not respond counts as not
-    having the metadata.
+    ``settings`` are the client settings for ``address``, which defaults to its inter-broker listener. A broker that
+    does not respond counts as not having the metadata.
     """
-    address = find_address(broker)
+    address = address or find_address(broker)
     if not await _has_cached(settings, address, offset, _TIMEOUT_S):
         return False
     # The broker updates that cache before it becomes the leader of its partitions, so those are checked too.

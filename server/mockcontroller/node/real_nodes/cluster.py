@@ -327,7 +327,7 @@ class RealCluster(BaseCluster):
         self._traffic.only_candidate_id = None
 
         await self._readiness.wait_for_election()
-        await write_initial_state(plan, self.runners.get(self.active_id, runners[0]).first_address)
+        await write_initial_state(plan, self.runners.get(self.active_id, runners[0]).find_address("controller"))
         await self._follower.refresh()
         await self._readiness.wait_until_applied()
         for node_id in plan.killed:
@@ -380,7 +380,7 @@ class RealCluster(BaseCluster):
 
     def _list_responsive_controllers(self) -> dict[int, Address]:
         return {
-            node_id: runner.first_address
+            node_id: runner.find_address("controller")
             for node_id, runner in self.runners.items()
             if runner.status not in (NodeStatus.DOWN, NodeStatus.PAUSED)
             and runner.config.is_controller

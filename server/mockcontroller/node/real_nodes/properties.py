@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.config.node_listeners import ADVERTISED, LISTENERS, PROTOCOLS
 from mockcontroller.node.real_brokers.config import CLEANER_BUFFER_BYTES
-from mockcontroller.node.real_brokers.security import INTER_BROKER
 from mockcontroller.options.configs import APPLIED_CONFIGS
 from mockcontroller.options.node_settings import shapes_listeners
 from mockcontroller.options.property_names import (
@@ -77,9 +76,10 @@ def _build_listener_properties(plan: Plan, node: NodeConfig, addresses: NodeAddr
     controller_names = [listener.name for listener in plan.listeners if listener.kind == "controller"]
     properties = {"controller.listener.names": ",".join(controller_names)}
     if node.is_broker:
-        # Replication between brokers passes no proxy.
-        bound[INTER_BROKER] = advertised[INTER_BROKER] = addresses.find_bound(node.node_id, INTER_BROKER)
-        properties["inter.broker.listener.name"] = INTER_BROKER
+        # A broker would register a further listener first, and clients that read its registration would use that one.
+        properties["inter.broker.listener.name"] = next(
+            listener.name for listener in listeners if listener.kind == "broker"
+        )
     return {
         LISTENERS: ",".join(f"{name}://{address}" for name, address in bound.items()),
         ADVERTISED: ",".join(f"{name}://{address}" for name, address in advertised.items()),

@@ -42,32 +42,43 @@ class Readiness:
         """Return the condition for the end of a start that begins now.
 
         A node is ready once it has registered in each role. Unless it ``needs_leader``, it is also ready once its
-        controller listener is open and no leader can be expected.
+        controller listener is open and it cannot be expected to find a leader.
         """
         cluster = self._cluster
         start_offset = cluster.high_watermark
         old_registration = cluster.committed.registrations.get(runner.node_id)
         old_incarnation_id = None if old_registration is None else old_registration.incarnation_id
-        leader_deadline = trio.current_time() + self._patience_s
+        deadline = trio.current_time() + self._patience_s
 
-        def has_registered() -> bool:
+        def has_joined_quorum() -> bool:
+            """Whether the controller role has registered. Of any other node, only the leader's existence is known."""
             image = cluster.committed
-            if runner.config.is_broker:
-                # A killed process stays unfenced until its session expires. An epoch is the offset of the registration.
-                broker = image.brokers.get(runner.node_id)
-                if broker is None or broker.fenced or broker.epoch < start_offset or not runner.serves("broker"):
-                    return False
             if runner.config.is_controller and image.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
                 registration = image.registrations.get(runner.node_id)
                 return registration is not None and registration.incarnation_id != old_incarnation_id
             return cluster.active_id != NO_LEADER and image.features.metadata_version is not None
 
+        def is_unfenced() -> bool:
+            # A killed process stays unfenced until its session expires. An epoch is the offset of the registration.
+            broker = cluster.committed.brokers.get(runner.node_id)
+            return broker is not None and not broker.fenced and broker.epoch >= start_offset and runner.serves("broker")
+
         async def is_ready() -> bool:
-            nonlocal leader_deadline
-            if not runner.serves("controller") or cluster.active_id != NO_LEADER:
-                leader_deadline = trio.current_time() + self._patience_s
-            is_stalled = not self._has_majority() or trio.current_time() > leader_deadline
-            return runner.serves("controller") and (has_registered() or (is_stalled and not needs_leader))
+            nonlocal deadline
+            listens = runner.serves("controller")
+            has_joined = has_joined_quorum()
+            if has_joined or not listens:
+                deadline = trio.current_time() + self._patience_s
+            if not listens:
+                return False
+            if has_joined and (not runner.config.is_broker or is_unfenced()):
+                return True
+            if needs_leader:
+                return False
+            if trio.current_time() > deadline:
+                _log.warning("real node %d has not joined the quorum after %g s", runner.node_id, self._patience_s)
+                return True
+            return not self._has_majority()
 
         return is_ready
 
@@ -104,18 +115,21 @@ class Readiness:
 
     async def _has_applied(self, runner: NodeRunner, offset: int, controller_ids: Collection[int]) -> bool:
         image = self._cluster.committed
-        broker = image.brokers.get(runner.node_id) if runner.config.is_broker else None
-        if broker is not None and not broker.fenced and not await has_applied({}, broker, offset, image.topics):
-            return False
+        broker = image.brokers.get(runner.node_id)
+        if runner.config.is_broker and broker is not None and not broker.fenced:
+            address = runner.find_address("broker")
+            if not await has_applied({}, broker, offset, image.topics, address):
+                return False
         if not runner.config.is_controller:
             return True
 
         # A controller reports no offset, so its response is compared with the log.
+        address = runner.find_address("controller")
         if not image.features.at_least(CONTROLLER_REGISTRATION_LEVEL):
-            versions = await probe_api_versions({}, *runner.first_address, _RESPONSE_TIMEOUT_S)
+            versions = await probe_api_versions({}, *address, _RESPONSE_TIMEOUT_S)
             return versions is not None and bool(versions.finalized_features)
         request = DescribeClusterRequest(endpoint_type=CONTROLLER_ENDPOINTS)
-        response = await send_request({}, *runner.first_address, _RESPONSE_TIMEOUT_S, request, DescribeClusterResponse)
+        response = await send_request({}, *address, _RESPONSE_TIMEOUT_S, request, DescribeClusterResponse)
         if response is None or response.error_code:
             return False
         listener_name = runner.config.listener_name

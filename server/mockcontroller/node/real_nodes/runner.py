@@ -55,10 +55,10 @@ class NodeRunner(ProcessRunner[NodeProcess]):
         """The config with which the node last started."""
         return self._cluster.plan.get_node(self.node_id)
 
-    @property
-    def first_address(self) -> Address:
-        """The address behind the proxy of its first listener, which is a controller listener if it has one."""
-        return self._addresses.find_bound(self.node_id, self._listeners[0].name)
+    def find_address(self, kind: ListenerKind) -> Address:
+        """Return the address behind the proxy of its first listener of that kind."""
+        listener = next(listener for listener in self._listeners if listener.kind == kind)
+        return self._addresses.find_bound(self.node_id, listener.name)
 
     def serves(self, kind: ListenerKind) -> bool:
         """Return whether clients can connect to all its listeners of that kind."""

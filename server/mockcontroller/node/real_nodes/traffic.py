@@ -7,6 +7,7 @@ one, and nothing is recorded, since mock nodes send one another nothing either.
 from __future__ import annotations
 
 import copy
+import re
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, cast
@@ -34,6 +35,8 @@ if TYPE_CHECKING:
     from mockcontroller.options.node import NodeConfig
 
 _CATCH_UP_TIMEOUT_S = 1.0
+_INTER_BROKER_CLIENT_ID = re.compile(r"broker-([0-9]{1,10})-[a-z0-9-]+|[A-Z][A-Za-z]+-client-([0-9]{1,10})")
+"""Matches a broker's client id at another broker, such as broker-1-fetcher-0 or AddPartitionsManager-client-1."""
 
 
 class Traffic:
@@ -50,8 +53,11 @@ class Traffic:
         return ProxyHooks(partial(self._report, node.node_id), self._answer, self._screen, node.overlays)
 
     def _is_from_own_node(self, context: RequestContext) -> bool:
-        is_at_controller = context.client.kind == "controller"
-        return is_at_controller and is_broker_client_id(context.request.client_id, self._cluster.listeners)
+        client_id = context.request.client_id
+        if context.client.kind == "controller":
+            return is_broker_client_id(client_id, self._cluster.listeners)
+        match = _INTER_BROKER_CLIENT_ID.fullmatch(client_id or "")
+        return match is not None and int(match[1] or match[2]) in self._cluster.listeners
 
     def _screen(self, context: RequestContext) -> Handling:
         request = context.request
