@@ -15,6 +15,7 @@ from tests.support.mocks.control_port import ControlPortClient
 from tests.support.mocks.controller_process import COMMAND, run_mock_controller
 from tests.support.releases import NEWEST, NEWEST_RELEASE
 
+pytest_plugins = ["pytester"]
 pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 NODES = ("--nodes", f"1={NEWEST_RELEASE},11={NEWEST_RELEASE}/roles=broker")
@@ -84,6 +85,16 @@ def test_changes_of_a_failed_restart_are_undone(make_mock_controller):
         mock.start(3000, properties={"num.network.threads": -1})
     mock.start(3000)
     assert mock.backend.active_id == 3000
+
+
+def test_report_of_a_failed_test_has_the_log_of_a_node_that_has_exited(pytester):
+    pytester.makepyfile("""
+        def test_that_fails(mock_controller):
+            mock_controller.stop(3000)
+            assert False
+    """)
+    result = pytester.runpytest_subprocess("--real-nodes")
+    result.stdout.fnmatch_lines(["*log of controller 3000*", "* INFO *"])
 
 
 def test_limit_counts_the_nodes_of_all_clusters(make_mock_cluster, scratch, monkeypatch):

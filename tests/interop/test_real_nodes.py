@@ -208,6 +208,7 @@ def test_real_nodes_reject_each_call_that_needs_the_mock(newest_kafka, make_mock
     calls = [
         lambda: cluster.elect(1),
         cluster.fork,
+        cluster.roll,
         cluster.hold_commits,
         cluster.fail_commits,
         cluster.active.hold_commits,

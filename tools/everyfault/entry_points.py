@@ -35,7 +35,7 @@ from everyfault.rerun_commands import format_arguments, format_rerun_commands
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import require_trio
 from mockcontroller.options.scenario import with_scenario
-from mockcontroller.options.table import CLIENT_OPTIONS, OPTIONS, Option, Scope, check, default_of
+from mockcontroller.options.table import CLIENT_OPTIONS, GROUPS, OPTIONS, Option, Scope, check, default_of
 
 if TYPE_CHECKING:
     from everyfault.report.results import Report
@@ -86,6 +86,7 @@ SETTINGS = tuple(SETTING_DEFAULTS)
 """The names of the options that configure every-fault itself. All other options configure the mock cluster."""
 
 _PER_CASE_OPTIONS = frozenset({"fault", "data_dir", "listen", "advertise", "broker_advertise", "node_id", "tls_dir"})
+_REAL_NODE_OPTIONS = frozenset(option.name for option in GROUPS["real nodes"])
 _COPY_OPTIONS = frozenset({"from_", "from_controller", "schemas", *CLIENT_OPTIONS})
 
 
@@ -95,7 +96,7 @@ def _is_usable(name: str, option: Option) -> bool:
     Each cluster exists only in memory, serves one case, and has only the faults of that case. Options that conflict
     with that, such as ``data_dir`` or ``fault``, are not accepted.
     """
-    if name in _PER_CASE_OPTIONS or option.scope is Scope.PROCESS:
+    if name in _PER_CASE_OPTIONS | _REAL_NODE_OPTIONS or option.scope is Scope.PROCESS:
         return False
     return option.scope is not Scope.STORAGE or name in _COPY_OPTIONS
 

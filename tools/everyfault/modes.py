@@ -22,7 +22,8 @@ from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import unwrap_exception_group
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.errors import RealBrokerError
-from mockcontroller.options.table import flag
+from mockcontroller.options.mock_only import MockOnly
+from mockcontroller.options.table import flag, selects_real_nodes
 
 if TYPE_CHECKING:
     from everyfault.report.results import Report
@@ -112,8 +113,10 @@ async def run_trial(
     state that ``setup`` leaves.
 
     Raises `OptionError` if an option is invalid, and `BaselineFailedError` if the client fails without faults. Raises
-    `TimeoutError` if a cluster does not settle.
+    `TimeoutError` if a cluster does not settle, and ``MockOnlyError`` if the environment selects real nodes.
     """
+    if selects_real_nodes(options):
+        raise MockOnly.EVERY_FAULT.build_error()
     # Warnings about injected faults are expected, so they are dropped unless the program configures logging.
     logging.getLogger("mockcontroller").addHandler(logging.NullHandler())
     with unwrap_exception_group():

@@ -50,6 +50,7 @@ def run_demo() -> int:
             register=f"{_STALE_ID}={_OLD_RELEASE}",
             broker_listen="127.0.0.1:0",
             topic="orders:6:3",
+            real_nodes=False,
             override="min.insync.replicas=2",
         ) as cluster,
         serve_restart_script(partial(_restart_node, cluster)),

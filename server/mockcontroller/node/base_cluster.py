@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from mockcontroller.node.real_brokers.leadership import BrokerLeadership
     from mockcontroller.node.real_brokers.runner import BrokerRunner
     from mockcontroller.options.listener_config import ListenerKind
+    from mockcontroller.real_kafka.process import RealNode
     from mockcontroller.state.committer import HeldCommitter
     from mockcontroller.state.node import NodeState
 
@@ -228,6 +229,10 @@ class BaseCluster(ABC):
             if matching:
                 addresses[node_id] = loopback_of(matching[0].listen)
         return addresses
+
+    def list_processes(self) -> list[RealNode]:
+        """Return the cluster's processes of Kafka, including those that are down."""
+        return [runner.process for runner in self.real_brokers.values()]
 
     def list_bootstrap_servers(self, node_id: int | None = None) -> list[Address]:
         """Return the address of the broker listener of that node, or of all nodes."""

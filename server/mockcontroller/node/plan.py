@@ -6,7 +6,6 @@ write a disk are imported only for ``--data-dir`` and for copies of other cluste
 
 from __future__ import annotations
 
-import os
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import cache, partial
@@ -21,7 +20,7 @@ from mockcontroller.options.configs import check_replicas
 from mockcontroller.options.listeners import OF_SECURITY, build_default_broker_listener, listeners_of
 from mockcontroller.options.node import NodeConfig, Roles, ids_of
 from mockcontroller.options.scenario import warn_of_process_options, with_scenario
-from mockcontroller.options.table import OF_ONE_NODE, REAL_NODES_VARIABLE, check, get_or_default
+from mockcontroller.options.table import OF_ONE_NODE, check, get_or_default, selects_real_nodes
 from mockcontroller.state.raft import Raft
 
 if TYPE_CHECKING:
@@ -227,7 +226,7 @@ class Plan(NamedTuple):
         check(explicit_options)
         if options.get("scenario") is not None:
             warn_of_process_options(options["scenario"], explicit_options)
-        if explicit_options.get("real_nodes", os.environ.get(REAL_NODES_VARIABLE, "") not in ("", "0")):
+        if selects_real_nodes(explicit_options):
             from mockcontroller.node.real_nodes.config import plan_real_nodes
 
             return plan_real_nodes(explicit_options, cls._build)

@@ -72,6 +72,11 @@ class ProcessRunner(Generic[P]):
         self._launch = _Launch()
         self._is_closed = False
 
+    @property
+    def is_dying(self) -> bool:
+        """Whether the last process has ended or is being killed."""
+        return self._launch.scope.cancel_called
+
     @classmethod
     def check_limit(cls, added_count: int) -> None:
         """Raise ``error_type`` if this process may not start that many further ones."""
@@ -137,7 +142,7 @@ class ProcessRunner(Generic[P]):
 
     async def _wait_for_dead_process(self) -> None:
         """Let the end of a process that has exited or is being killed complete, so that a start may follow."""
-        if self.status is not NodeStatus.DOWN and (self._launch.scope.cancel_called or not self.process.alive):
+        if self.status is not NodeStatus.DOWN and (self.is_dying or not self.process.alive):
             await self._launch.ended.wait()
 
     async def _shut_down(self, timeout_s: float) -> bool:
@@ -214,7 +219,9 @@ class ProcessRunner(Generic[P]):
             await self._follow_listeners()
             await trio.sleep(_WATCH_INTERVAL_S)
         if self.status is not NodeStatus.STOPPING:
-            _log.error("real %s exited; its log is %s", self.process.name, self.process.log_file)
+            # The log is deleted with the cluster, so the message quotes it.
+            failure = await trio.to_thread.run_sync(self.process.describe_failure, "exited")
+            _log.error("real %s; its log is %s", failure, self.process.log_file)
 
     async def _end_process(self) -> None:
         self._launch.scope.cancel()

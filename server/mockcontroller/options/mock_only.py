@@ -22,6 +22,8 @@ class MockOnly(enum.Enum):
     FORK = "fork()", "running processes cannot be copied"
     SIMULATED_DISK = "start() with free_bytes or original_log_directory", "a real broker reports its real disk"
     CHANGED_LISTENERS = "start() with other listeners", "a real node keeps the proxies of its first start"
+    BROKER_CONTROL = "a call for --real-brokers, such as roll() or move_leader()", "it steers a mock controller"
+    EVERY_FAULT = "every-fault", "each of its cases steers a mock controller, so run it without real nodes"
     INTERNALS = "the internal state of a node", "a real node shows only its responses and its log"
     PATCH = "a patched node", "stock Kafka lacks the patch; name a build of that release with --kafka-home"
     OTHER_RELEASE = "a cluster without the release of --kafka-home", "the build would run none of its nodes"
@@ -29,7 +31,14 @@ class MockOnly(enum.Enum):
     NO_MAJORITY = "a quorum that starts without a majority", "it would have no log; start its voters, and use --killed"
     TOPIC_WITHOUT_BROKER = "--topic without a broker", "Kafka creates no partition without a replica"
     SECURITY = "a listener with TLS or SASL", OPTIONS["tls"].mock_only
-    OTHER_ADDRESS = "an address outside the cluster", "real nodes use only their own ports on loopback"
+    OTHER_ADDRESS = (
+        "start() with the address of a controller outside the cluster",
+        "real nodes contact only one another",
+    )
+    OTHER_LISTENER = (
+        "a listener that is not on loopback, or advertises another address",
+        "real nodes use only loopback; give it such an address with --listen or --broker-listen",
+    )
     MANY_NODES = f"a cluster of more than {MAX_REAL_NODES} nodes", "each real node is a JVM"
     SIMULATED_CLOCK = "trio's MockClock", "real nodes run on the system's clock"
 

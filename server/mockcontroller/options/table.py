@@ -15,7 +15,7 @@ import sys
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from itertools import chain
-from os import PathLike, fsencode
+from os import PathLike, environ, fsencode
 from typing import Any, Literal, NamedTuple
 
 from kafkaproto.common.command_options import OptionError
@@ -686,6 +686,19 @@ def name_keywords() -> Iterator[None]:
         message = re.sub(_FLAG_IN_MESSAGE, lambda match: keywords.get(match[0], match[0]), str(error))
         error.args = (message,)
         raise
+
+
+def selects_real_nodes(options: Mapping[str, Any]) -> bool:
+    """Return whether the options, or else the environment, ask for real nodes. Raises ``OptionError``."""
+    if options.get("real_nodes") is not None:
+        return bool(options["real_nodes"])
+    value = environ.get(REAL_NODES_VARIABLE, "")
+    # A guess would run a suite on the wrong side, in silence.
+    if value not in ("", "0", "1"):
+        raise OptionError(f"{REAL_NODES_VARIABLE}: expected 1 or 0, got {value!r}")
+    if value != "1" and environ.get(KAFKA_HOME_VARIABLE):
+        raise OptionError(f"{KAFKA_HOME_VARIABLE} requires {REAL_NODES_VARIABLE}=1")
+    return value == "1"
 
 
 def get_or_default(options: Mapping[str, Any], name: str) -> Any:

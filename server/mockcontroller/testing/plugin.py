@@ -93,7 +93,11 @@ def pytest_addoption(parser: pytest.Parser) -> None:
         action="store_true",
         help="run the nodes of every mock as processes of Apache Kafka, and skip the tests that need the mock",
     )
-    group.addoption("--kafka-home", metavar="DIR", help="an extracted build of Kafka for --real-nodes")
+    group.addoption(
+        "--kafka-home",
+        metavar="DIR",
+        help="a build of Kafka for --real-nodes; write --kafka-home=DIR, or pytest takes DIR for a test path",
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -376,7 +380,10 @@ def pytest_runtest_makereport(
         report.longrepr = (os.fspath(item.path), (line_index or 0) + 1, f"Skipped: {reason}")
     process_module = sys.modules.get("mockcontroller.real_kafka.process")
     if report.failed and process_module is not None:
-        report.sections += [(f"log of {node}", node.log_tail()) for node in process_module.running_nodes()]
+        # The log of a node that has exited may be the one that explains the failure.
+        own_nodes = [process for mock in item.stash.get(_MOCKS, []) for process in mock.backend.list_processes()]
+        nodes = dict.fromkeys([*process_module.running_nodes(), *own_nodes])
+        report.sections += [(f"log of {node}", node.log_tail()) for node in nodes]
 
 
 def _find_skip_reason(error: BaseException) -> str | None:

@@ -31,7 +31,7 @@ from everyfault.report.redaction import Redactor
 from everyfault.report.title import name_program
 from kafkaproto.tools.arguments import USAGE
 from mockcontroller.logs import stdio
-from mockcontroller.options.table import check
+from mockcontroller.options.table import MockOnlyError, check
 
 if TYPE_CHECKING:
     from everyfault.process.client_under_test import Command
@@ -124,7 +124,7 @@ def _run_trial(parser: argparse.ArgumentParser, invocation: _Invocation, interru
     except TRIAL_ERRORS as error:
         print_failure(PROGRAM, redactor.text(str(error)))
         return None
-    except (ValueError, OSError) as error:
+    except (ValueError, OSError, MockOnlyError) as error:
         parser.error(redactor.text(str(error)))
     if report is None:
         print_failure(PROGRAM, "interrupted before the first case, so no case ran")

@@ -44,6 +44,7 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.node.plan import Plan
     from mockcontroller.options.node import NodeConfig
+    from mockcontroller.real_kafka.process import RealNode
     from mockcontroller.real_kafka.tools import KafkaTools
 
 
@@ -72,7 +73,7 @@ class RealCluster(BaseCluster):
     @property
     def active_id(self) -> int:
         leader = self.runners.get(self._follower.leader_id)
-        return NO_LEADER if leader is None or leader.status is NodeStatus.DOWN else leader.node_id
+        return NO_LEADER if leader is None or leader.is_dying else leader.node_id
 
     @property
     def epoch(self) -> int:
@@ -124,6 +125,9 @@ class RealCluster(BaseCluster):
 
     def list_batches(self, offset: int) -> Sequence[Batch]:
         return self._follower.list_batches(offset)
+
+    def list_processes(self) -> list[RealNode]:
+        return [runner.process for runner in list(self.runners.values())]
 
     async def start_in(self, nursery: trio.Nursery) -> None:
         """Return once all nodes have registered. Raises ``ListenError`` or `RealNodeError`, and leaves nothing then."""
@@ -285,6 +289,9 @@ class RealCluster(BaseCluster):
 
     def release_commits(self) -> None:
         """Do nothing, since no commit can be held."""
+
+    def _require_real_brokers(self) -> NoReturn:
+        raise MockOnly.BROKER_CONTROL.build_error()
 
     def _create_faults(self) -> ClusterFaults:
         return ClusterFaults(self)

@@ -91,7 +91,7 @@ def check_listeners(listeners: Iterable[ListenerConfig]) -> None:
             raise MockOnly.SECURITY.build_error()
         is_local = listener.listen.host in LOCAL_HOSTS and listener.advertised.host in LOCAL_HOSTS
         if not is_local or listener.advertised.port != listener.listen.port:
-            raise MockOnly.OTHER_ADDRESS.build_error()
+            raise MockOnly.OTHER_LISTENER.build_error()
 
 
 def _check_plan(plan: Plan, config: RealNodeConfig) -> None:

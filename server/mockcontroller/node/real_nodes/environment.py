@@ -8,12 +8,12 @@ from pathlib import Path
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution, parse_version
 from kafkaproto.protocol.releases import RELEASES, release_number
-from mockcontroller.options.table import KAFKA_HOME_VARIABLE, REAL_NODES_VARIABLE
+from mockcontroller.options.table import KAFKA_HOME_VARIABLE, REAL_NODES_VARIABLE, selects_real_nodes
 
 
 def build_environment(*, real_nodes: bool = False, kafka_home: str | None = None) -> dict[str, str]:
     """Return the variables for these options. Raises `OptionError`."""
-    if not real_nodes:
+    if not (real_nodes or selects_real_nodes({})):
         raise OptionError("--kafka-home requires --real-nodes")
     variables = {REAL_NODES_VARIABLE: "1"}
     if kafka_home is not None:

@@ -1,17 +1,21 @@
 """Real nodes reject whatever only the mock can do, through each interface, and before Java starts."""
 
 import re
+import sys
 
 import pytest
 
+from everyfault.command.main import main as every_fault_main
 from mockcontroller import MockOnlyError, arunning, running
 from mockcontroller.node.plan import Plan
 from mockcontroller.options.table import OPTIONS, Scope
+from tests.support.commands.in_process import run
 from tests.support.mocks.control_port import control_port
 from tests.support.mocks.controller_process import run_mock_controller
 
 pytest_plugins = ["pytester"]
 
+OTHER_LISTENER = "a listener that is not on loopback, or advertises another address"
 OPTIONS_THAT_REAL_NODES_APPLY = """
 absent_voters advertise auto_leader_rebalance_enable behaviour broker_advertise broker_listen broker_rack
 broker_session_timeout_ms cluster_id config controller_quorum_auto_join_enable controller_quorum_fetch_timeout_ms
@@ -46,9 +50,9 @@ def test_each_option_is_either_applied_or_rejected():
         ({"voters": "3000,3001,3002"}, "a voter that acknowledges without running"),
         ({"voters": "3000,3001", "absent_voters": "down"}, "a quorum that starts without a majority"),
         ({"topic": "orders"}, "--topic without a broker"),
-        ({"listen": "0.0.0.0:0", "advertise": "127.0.0.1:0"}, "an address outside the cluster"),
-        ({"advertise": "kafka.example:0"}, "an address outside the cluster"),
-        ({"advertise": "localhost:1"}, "an address outside the cluster"),
+        ({"listen": "0.0.0.0:0", "advertise": "127.0.0.1:0"}, OTHER_LISTENER),
+        ({"advertise": "kafka.example:0"}, OTHER_LISTENER),
+        ({"advertise": "localhost:1"}, OTHER_LISTENER),
         ({"nodes": [f"{node_id}=4.4" for node_id in range(17)]}, "a cluster of more than 16 nodes"),
     ],
 )
@@ -84,6 +88,28 @@ def test_variable_is_the_default_and_an_explicit_option_wins(monkeypatch):
         pass
     with running(seed=1, real_nodes=False) as mock:
         assert not mock.real_nodes
+
+
+@pytest.mark.parametrize(
+    ("name", "value", "message"),
+    [
+        ("KAFKAPROTO_REAL_NODES", "false", "expected 1 or 0"),
+        ("KAFKAPROTO_KAFKA_HOME", "fork", "requires KAFKAPROTO_REAL"),
+    ],
+)
+def test_variable_that_leaves_the_side_in_doubt_is_rejected(monkeypatch, name, value, message):
+    monkeypatch.setenv(name, value)
+    with pytest.raises(ValueError, match=message):
+        Plan.of({})
+
+
+@pytest.mark.parametrize("options", [[], ["--real-brokers", "1"]])
+def test_every_fault_exits_with_2_before_it_starts_a_node(monkeypatch, options):
+    monkeypatch.setenv("KAFKAPROTO_REAL_NODES", "1")
+    code, _, err = run(every_fault_main, *options, "--", sys.executable, "-c", "", "{bootstrap_server}")
+    assert code == 2
+    (line,) = err.splitlines()
+    assert "every-fault needs the mock" in line
 
 
 async def test_simulated_clock_is_rejected(autojump_clock):
@@ -130,11 +156,14 @@ def test_pytest_skips_exactly_the_tests_that_need_the_mock(pytester):
         def test_with_a_subprocess():
             assert subprocess.run([sys.executable, "-m", "mockcontroller", "--seed", "1"], timeout=60).returncode == 2
 
+        def test_of_every_fault(every_fault):
+            every_fault(lambda cluster: None)
+
         def test_that_fails():
             assert False
     """)
     result = pytester.runpytest("--real-nodes", "-rs")
-    result.assert_outcomes(skipped=3, passed=2, failed=1)
-    for feature in ("tls", "seed", "a patched node"):
+    result.assert_outcomes(skipped=4, passed=2, failed=1)
+    for feature in ("tls", "seed", "a patched node", "every-fault"):
         result.stdout.fnmatch_lines([f"SKIPPED * test_pytest_skips_*.py:*: {feature} needs the mock: *"])
     assert Plan.of({}).real_nodes is None
