@@ -87,10 +87,11 @@ def test_changes_of_a_failed_restart_are_undone(make_mock_controller):
     assert mock.backend.active_id == 3000
 
 
-def test_report_of_a_failed_test_has_the_log_of_a_node_that_has_exited(pytester):
+def test_report_of_a_failed_test_has_the_log_of_a_node_that_has_ended(pytester):
+    pytester.makeini("[pytest]\ntrio_mode = true")
     pytester.makepyfile("""
-        def test_that_fails(mock_controller):
-            mock_controller.stop(3000)
+        async def test_that_fails(mock_controller):
+            await mock_controller.stop(3000)
             assert False
     """)
     result = pytester.runpytest_subprocess("--real-nodes")

@@ -696,8 +696,8 @@ def selects_real_nodes(options: Mapping[str, Any]) -> bool:
     # A guess would run a suite on the wrong side, in silence.
     if value not in ("", "0", "1"):
         raise OptionError(f"{REAL_NODES_VARIABLE}: expected 1 or 0, got {value!r}")
-    if value != "1" and environ.get(KAFKA_HOME_VARIABLE):
-        raise OptionError(f"{KAFKA_HOME_VARIABLE} requires {REAL_NODES_VARIABLE}=1")
+    if not value and environ.get(KAFKA_HOME_VARIABLE):
+        raise OptionError(f"{KAFKA_HOME_VARIABLE} requires {REAL_NODES_VARIABLE}=1, or 0 to stay on the mock")
     return value == "1"
 
 

@@ -383,7 +383,7 @@ def pytest_runtest_makereport(
         # The log of a node that has exited may be the one that explains the failure.
         own_nodes = [process for mock in item.stash.get(_MOCKS, []) for process in mock.backend.list_processes()]
         nodes = dict.fromkeys([*process_module.running_nodes(), *own_nodes])
-        report.sections += [(f"log of {node}", node.log_tail()) for node in nodes]
+        report.sections += [(f"log of {node}", tail) for node in nodes if (tail := node.log_tail())]
 
 
 def _find_skip_reason(error: BaseException) -> str | None:

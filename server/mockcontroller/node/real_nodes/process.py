@@ -52,9 +52,19 @@ class NodeProcess(SupervisedNode):
         """The id of its metadata directory, which identifies it as a voter."""
         self.metadata_directory = self.folder / "metadata"
         self._disk_count = 0
+        self._last_log = ""
 
     def properties(self) -> dict[str, str]:
         return {**self.settings, "log.dirs": str(self.data_folder), "metadata.log.dir": str(self.metadata_directory)}
+
+    def log(self) -> str:
+        """Return the node's log, or its last lines once its directory is deleted."""
+        return super().log() or self._last_log
+
+    def end(self, timeout: float | None = None) -> None:
+        # A trio test's cluster ends before pytest writes the report.
+        self._last_log = self.log_tail()
+        super().end(timeout)
 
     def format_disks(self, config: NodeConfig, voters: Sequence[Voter] = ()) -> None:
         """Format both directories. Only an initial voter of a dynamic quorum gets ``voters``."""

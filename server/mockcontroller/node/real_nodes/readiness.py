@@ -67,7 +67,7 @@ class Readiness:
             nonlocal deadline
             listens = runner.serves("controller")
             has_joined = has_joined_quorum()
-            if has_joined or not listens:
+            if not listens or (has_joined and cluster.active_id != NO_LEADER):
                 deadline = trio.current_time() + self._patience_s
             if not listens:
                 return False

@@ -101,6 +101,8 @@ def test_variable_that_leaves_the_side_in_doubt_is_rejected(monkeypatch, name, v
     monkeypatch.setenv(name, value)
     with pytest.raises(ValueError, match=message):
         Plan.of({})
+    monkeypatch.setenv("KAFKAPROTO_REAL_NODES", "0")
+    assert Plan.of({}).real_nodes is None
 
 
 @pytest.mark.parametrize("options", [[], ["--real-brokers", "1"]])
