@@ -57,12 +57,12 @@ class ReceivedRequests(list[ReceivedRequest]):
             if forwarded is not None:
                 self._add(forwarded.request, forwarded.client, node.node_id, completion)
 
-    def record_proxied(self, context: RequestContext, node_id: int) -> None:
+    def record_proxied(self, context: RequestContext, broker_id: int) -> None:
         """Record a request that a proxy has just received. At a broker, a Fetch is a consumer's, and is kept."""
         completion = self._attach_completion(context)
         is_polling = context.client.kind == "controller" and context.request.api_key in _REPLICATION_APIS
         if self.with_polling or not is_polling:
-            self._add(context.request, context.client, node_id, completion)
+            self._add(context.request, context.client, broker_id, completion)
 
     def _attach_completion(self, context: RequestContext) -> Completion | None:
         """Make the request's response finish a new `Completion`, if this history keeps completions."""

@@ -45,7 +45,7 @@ class RunnerHost(Protocol):
 
 @dataclass
 class _Launch:
-    """One process of the node. Cancelling ``scope`` kills it."""
+    """One process of the node. ``scope`` has the deadline of its shutdown."""
 
     scope: trio.CancelScope = field(default_factory=trio.CancelScope)
     ready_or_ended: trio.Event = field(default_factory=trio.Event)
@@ -53,6 +53,11 @@ class _Launch:
     was_ready: bool = False
     error: Exception | None = None
     """Why it did not become ready, unless it was killed."""
+    is_killed: bool = False
+
+    def kill(self) -> None:
+        self.is_killed = True
+        self.scope.cancel()
 
 
 def compute_start_timeout_s(process_count: int) -> float:
@@ -75,7 +80,7 @@ class ProcessRunner(Generic[P]):
     @property
     def is_dying(self) -> bool:
         """Whether the last process has ended or is being killed."""
-        return self._launch.scope.cancel_called
+        return self._launch.is_killed
 
     @classmethod
     def check_limit(cls, added_count: int) -> None:
@@ -114,14 +119,14 @@ class ProcessRunner(Generic[P]):
     async def kill(self) -> None:
         """End the process at once, even while it starts, stops or is paused."""
         self.check(Action.KILL)
-        self._launch.scope.cancel()
+        self._launch.kill()
         await self._launch.ended.wait()
 
     async def aclose(self) -> None:
         """Kill the process for good, and delete its data."""
         self._is_closed = True
         if self.status is not NodeStatus.DOWN:
-            self._launch.scope.cancel()
+            self._launch.kill()
             await self._launch.ended.wait()
         await trio.to_thread.run_sync(self.process.end)
 
@@ -224,7 +229,7 @@ class ProcessRunner(Generic[P]):
             _log.error("real %s; its log is %s", failure, self.process.log_file)
 
     async def _end_process(self) -> None:
-        self._launch.scope.cancel()
+        self._launch.kill()
         self._set_status(NodeStatus.STOPPING)
         if not self._is_closed:
             # Failing to start that process must not keep the node alive.
