@@ -252,7 +252,11 @@ class Controller:
 
     def commit_by(self, committer: Committer) -> None:
         """Use this committer from now on. Until a committer is set, records are committed at once."""
-        self._pipeline.set_committer(committer, self._leadership.commit_failed)
+        if self._queue.is_running:
+            self._pipeline.set_committer(committer, self._leadership.commit_failed)
+        else:
+            # The committer needs a task, which only `run` can start.
+            self._initial_committer = committer
 
     async def register_brokers(self, hang_up: Callable[[], None] = lambda: None) -> None:
         """Return once the nodes of ``BrokerState.endpoints`` are registered as brokers, unless a real broker serves.

@@ -47,6 +47,11 @@ class EventQueue:
         self._unresolved: set[Promise[Any]] = set()
         self._commit_callbacks: list[Callable[[], None]] = []
 
+    @property
+    def is_running(self) -> bool:
+        """Whether `run` has begun and not ended."""
+        return self._nursery is not None
+
     async def run(self, begin: Callable[[], None]) -> None:
         """Call ``begin``, and then the queued events, until cancelled.
 

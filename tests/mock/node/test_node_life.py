@@ -199,3 +199,16 @@ async def test_cluster_stops_gracefully_with_a_paused_node_and_a_held_commit(aut
             await cluster.pause(2)
             cluster.cluster.stop()
     assert not clusters
+
+
+@pytest.mark.parametrize("turns", range(12))
+async def test_node_commits_if_the_first_hold_comes_while_it_starts(make_mock_controller, turns):
+    mock = await make_mock_controller()
+    await mock.kill(3000)
+
+    async def hold_and_release():
+        mock.cluster.hold_commits()
+        mock.cluster.release_commits()
+
+    assert await overlap(lambda: mock.start(3000), hold_and_release, turns) == []
+    await mock.wait_for(lambda: mock.cluster.state.is_active, timeout=HANG_TIMEOUT_S)
