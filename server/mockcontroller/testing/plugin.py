@@ -48,6 +48,8 @@ __all__ = [
     "StartRealNode",
 ]
 
+pytest_plugins = ["mockcontroller.testing.real_nodes"]
+
 
 class MakeMockController(Protocol):
     """The type of ``make_mock_controller`` in a sync test. It takes the options of ``mock-controller`` by name."""
@@ -83,39 +85,6 @@ _FIRST_CONTROLLER_ID = 3101
 
 _MOCKS = pytest.StashKey[list["_Handle"]]()
 """The mocks that a test has made, until its teardown."""
-
-
-def pytest_addoption(parser: pytest.Parser) -> None:
-    """Add the options that run every cluster on real Kafka."""
-    group = parser.getgroup("mockcontroller")
-    group.addoption(
-        "--real-nodes",
-        action="store_true",
-        help="run the nodes of every mock as processes of Apache Kafka, and skip the tests that need the mock",
-    )
-    group.addoption(
-        "--kafka-home",
-        metavar="DIR",
-        help="a build of Kafka for --real-nodes; write --kafka-home=DIR, or pytest takes DIR for a test path",
-    )
-
-
-def pytest_configure(config: pytest.Config) -> None:
-    """Apply ``--real-nodes`` through the environment, so that it also reaches the mocks of subprocesses."""
-    real_nodes, kafka_home = config.getoption("real_nodes"), config.getoption("kafka_home")
-    if not real_nodes and kafka_home is None:
-        return
-    from kafkaproto.common.command_options import OptionError
-    from mockcontroller.node.real_nodes.environment import build_environment
-
-    try:
-        variables = build_environment(real_nodes=real_nodes, kafka_home=kafka_home)
-    except OptionError as error:
-        raise pytest.UsageError(str(error)) from None
-    patch = pytest.MonkeyPatch()
-    config.add_cleanup(patch.undo)
-    for name, value in variables.items():
-        patch.setenv(name, value)
 
 
 def _track_mock(request: pytest.FixtureRequest, mock: HandleT) -> HandleT:
@@ -365,35 +334,18 @@ def _provide_real_nodes(
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(
-    item: pytest.Item, call: pytest.CallInfo[None]
-) -> Generator[None, Result[pytest.TestReport], None]:
-    """Skip a test that needs what real nodes lack, and add their logs to the report of a test that fails."""
+def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Result[pytest.TestReport], None]:
+    """Add the logs of real nodes to the report of a test that fails."""
     outcome = yield
     if outcome.excinfo:
         return
     report = outcome.get_result()
-    if report.failed and call.excinfo is not None and (reason := _find_skip_reason(call.excinfo.value)):
-        # pytest-trio has replaced the test's function by now, so only the stored location is still right.
-        _, line_index, _ = item.location
-        report.outcome = "skipped"
-        report.longrepr = (os.fspath(item.path), (line_index or 0) + 1, f"Skipped: {reason}")
     process_module = sys.modules.get("mockcontroller.real_kafka.process")
     if report.failed and process_module is not None:
         # The log of a node that has exited may be the one that explains the failure.
         own_nodes = [process for mock in item.stash.get(_MOCKS, []) for process in mock.backend.list_processes()]
         nodes = dict.fromkeys([*process_module.running_nodes(), *own_nodes])
         report.sections += [(f"log of {node}", tail) for node in nodes if (tail := node.log_tail())]
-
-
-def _find_skip_reason(error: BaseException) -> str | None:
-    """Return the text of a ``MockOnlyError``, which nurseries may have wrapped. Any further error makes a failure."""
-    from mockcontroller.options.table import MockOnlyError
-
-    if isinstance(error, BaseExceptionGroup):
-        reasons = list(map(_find_skip_reason, error.exceptions))
-        return reasons[0] if all(reasons) else None
-    return str(error) if isinstance(error, MockOnlyError) else None
 
 
 def _skip_or_fail(reason: str) -> NoReturn:

@@ -182,12 +182,14 @@ def test_missing_java_fails_tests_in_ci(pytester: pytest.Pytester, monkeypatch: 
 
 def test_loading_the_plugin_imports_no_trio_and_no_codec() -> None:
     program = "import pytest, sys; before = set(sys.modules); import mockcontroller.testing.plugin;"
+    program += "import mockcontroller.testing.real_nodes;"
     program += "print(*sorted(set(sys.modules) - before))"
     result = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     assert result.stdout.split() == [
         "mockcontroller",
         "mockcontroller.testing",
         "mockcontroller.testing.plugin",
+        "mockcontroller.testing.real_nodes",
     ]
 
 
