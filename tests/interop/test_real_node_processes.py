@@ -6,10 +6,13 @@ import subprocess
 from pathlib import Path
 
 import pytest
+import trio
 
 from mockcontroller import running
 from mockcontroller.node import process_runner
 from mockcontroller.node.cluster import RealNodeError
+from mockcontroller.node.node_life import NodeStatus
+from mockcontroller.node.real_nodes.readiness import Readiness
 from mockcontroller.real_kafka.process import wait_until
 from tests.support.mocks.control_port import ControlPortClient
 from tests.support.mocks.controller_process import COMMAND, run_mock_controller
@@ -76,6 +79,34 @@ def test_node_that_fails_to_start_shows_its_own_error_and_leaves_nothing(scratch
     assert "cannot start real nodes: node " in result.stderr.splitlines()[-1]
     assert "num.network.threads" in result.stderr.splitlines()[-1]
     assert (list_processes(scratch), list(scratch.iterdir())) == ([], [])
+
+
+def test_new_cluster_whose_node_never_catches_up_fails_and_leaves_nothing(scratch, monkeypatch):
+    async def never(*_):
+        return False
+
+    monkeypatch.setattr(Readiness, "_has_applied", never)
+    monkeypatch.setattr(Readiness, "_patience_s", 1)
+    with pytest.raises(RealNodeError, match="has not caught up"), running(real_nodes=True):
+        pass
+    assert_nothing_remains(scratch)
+
+
+async def test_reset_during_a_start_restores_the_first_nodes(make_mock_cluster):
+    cluster = await make_mock_cluster(nodes=f"1={NEWEST_RELEASE}", real_nodes=True)
+    await cluster.add(f"2={NEWEST_RELEASE}")
+    await cluster.kill(2)
+
+    async def start():
+        with pytest.raises(RealNodeError):
+            await cluster.start(2)
+
+    async with trio.open_nursery() as nursery:
+        nursery.start_soon(start)
+        while cluster.backend.runners[2].status is NodeStatus.DOWN:
+            await trio.lowlevel.checkpoint()
+        await cluster.backend.reset()
+    assert [node.node_id for node in cluster.backend.plan.nodes] == list(cluster.registrations) == [1]
 
 
 def test_changes_of_a_failed_restart_are_undone(make_mock_controller):

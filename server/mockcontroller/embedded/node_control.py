@@ -17,6 +17,7 @@ class _AsyncNodeControl(_AsyncHandle):
     """Each method raises ValueError for an unknown node, or one in the wrong state.
 
     The actions on one node take turns. None waits for a leader that is paused, has no majority, or is held.
+    On real nodes, each method signals or starts a process of Kafka; docs/reference/real-nodes.md has what differs.
     """
 
     async def kill(self, node_id: int) -> int:
@@ -72,6 +73,8 @@ class _AsyncNodeControl(_AsyncHandle):
         properties: Mapping[str, str | int | float | bool | None] | None = None,
     ) -> None:
         """Start a node or a real broker that is down, at its address. Raises OSError if that is taken.
+
+        A real node that fails to start raises ``RealNodeError`` with its own error, and stays down.
 
         A node registers again, and has no metadata until there is a leader. If it restores the majority, it leads,
         unless another voter has uncommitted records that it lacks. A real broker keeps its data. This returns once it

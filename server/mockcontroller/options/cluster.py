@@ -59,7 +59,7 @@ def node_configs(
             )
 
     if metadata_version is None:
-        oldest_release = min((entry.release for entry in entries), key=RELEASES.index)
+        oldest_release = min((release_of(entry.version) for entry in entries), key=RELEASES.index)
         metadata_version = release_facts(oldest_release).latest_production_metadata_version.level
     if voters is None:
         voters = ",".join(controller_ids)
@@ -132,17 +132,18 @@ class _NodeEntry:
     """One entry of ``--nodes``. Its id, behaviour and values are validated only by `build_config`."""
 
     node_id: str
-    release: str
+    version: str
+    """The release as it was written, which may name a patch release."""
     behaviour: str | None
     settings: Mapping[str, str]
 
     @classmethod
     def parse(cls, text: str) -> _NodeEntry:
         node_id, equals, rest = text.strip().partition("=")
-        release, *parts = rest.split("/")
-        if not equals or not release:
+        version, *parts = rest.split("/")
+        if not equals or not version:
             raise OptionError(f"--nodes {text}: {_EXPECTED_FORM}")
-        release = release_of(release)
+        release = release_of(version)
         if release not in RELEASES:
             raise OptionError(f"--nodes {text}: unknown release {release!r}; expected one of {', '.join(RELEASES)}")
 
@@ -158,7 +159,7 @@ class _NodeEntry:
                     f"--nodes {text}: unknown node setting {entry!r}; expected one of {', '.join(_NODE_SETTINGS)}"
                 )
             settings[name] = value
-        return cls(node_id.strip(), release, behaviour, settings)
+        return cls(node_id.strip(), version, behaviour, settings)
 
     @property
     def roles(self) -> Roles | None:
@@ -182,7 +183,7 @@ class _NodeEntry:
     ) -> NodeConfig:
         """Build the node's config. Its own settings take precedence over the shared options."""
         behaviour = shared_behaviour if self.behaviour is None else self.behaviour
-        options = {**quorum_options, "node_id": self.node_id, "release": self.release, "behaviour": behaviour}
+        options = {**quorum_options, "node_id": self.node_id, "release": self.version, "behaviour": behaviour}
         for name, value in select_shared_options(shared_options, is_controller=self.is_controller).items():
             # A vanilla node in a patched cluster would reject the options that are meant for the nodes beside it.
             if behaviour in ("patched", shared_behaviour) or not OPTIONS[name].of_patched:

@@ -206,7 +206,7 @@ class NodeConfig(NamedTuple):
     def with_release(self, version: str) -> NodeConfig:
         """Return the config with the same options on another release. Raises ``OptionError`` if they do not fit it."""
         release = parse_known_release(version, "release")
-        values = {**self.values, "release": release}
+        values = {**self.values, "release": version}
         config = self._replace(
             release=release,
             behaviour=behaviour_of(release_facts(release), values),

@@ -509,7 +509,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "treats voters as Kafka's trunk does, unless its release is before 4.4 and so lacks the API; in a patched "
             "cluster, this option skips the vanilla nodes",
             TEXTS, otherwise="static,live if patched, none if vanilla", in_nodes=True, of_patched=True,
-            mock_only=_NO_PATCH_SETTING,
+            mock_only=_NO_PATCH_SETTING, real_values=("none", ["none"], ("none",)),
         ),
         Option(
             "escalate", "",

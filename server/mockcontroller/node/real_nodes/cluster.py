@@ -22,11 +22,10 @@ from mockcontroller.node.node_properties import change_properties
 from mockcontroller.node.ports import ListenError
 from mockcontroller.node.process_runner import close_all, wait_until_all_ready
 from mockcontroller.node.property_changes import parse_property_changes
-from mockcontroller.node.real_brokers.restart import choose_version
 from mockcontroller.node.real_nodes.addresses import NodeAddresses
 from mockcontroller.node.real_nodes.config import RealNodeConfig, check_listeners, check_node_options
 from mockcontroller.node.real_nodes.initial_state import write_initial_state
-from mockcontroller.node.real_nodes.log_follower import NO_LEADER, LogFollower
+from mockcontroller.node.real_nodes.log_follower import LogFollower
 from mockcontroller.node.real_nodes.process import create_directory_id
 from mockcontroller.node.real_nodes.readiness import Readiness
 from mockcontroller.node.real_nodes.restart import split_changes
@@ -35,6 +34,7 @@ from mockcontroller.node.real_nodes.traffic import Traffic
 from mockcontroller.node.release_change import change_release, parse_release
 from mockcontroller.options.mock_only import MockOnly
 from mockcontroller.real_kafka.process import random_uuid
+from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
@@ -149,6 +149,9 @@ class RealCluster(BaseCluster):
         async with self._membership_lock:
             self._check_not_stopping()
             await close_all(list(self.runners.values()))
+            # An action that was cut short may still undo its changes to the plan.
+            for runner in list(self.runners.values()):
+                await runner.wait_for_actions()
             self.runners.clear()
             await self._follower.refresh()
             self._follower.forget()
@@ -218,10 +221,12 @@ class RealCluster(BaseCluster):
             config, tools = runner.config, process.tools
             if release is not None:
                 config = change_release(config, release, self.committed.features)
-                tools = await runner.fetch_tools(self._config.choose_tools(config, choose_version(release)))
+                tools = await runner.fetch_tools(self._config.choose_tools(config))
             changes, own_properties = split_changes(changes, runner.own_properties, self._addresses)
             config = change_properties(self.plan, config, changes, self.committed).get_node(node_id)
             await self._addresses.reserve_voters(config.static_voters)
+            # A reset may have deleted the node's directory meanwhile.
+            runner.check(Action.START)
 
             previous_config = runner.config
             previous = (process.tools, process.data_folder, runner.own_properties)
@@ -330,16 +335,18 @@ class RealCluster(BaseCluster):
             if runner.node_id == first.node_id and len(first.voters) > 1:
                 runner.process.make_candidate()
             self._begin_launch(runner, needs_leader=True)
-        await wait_until_all_ready(runners)
-        self._traffic.only_candidate_id = None
+        try:
+            await wait_until_all_ready(runners)
+        finally:
+            self._traffic.only_candidate_id = None
 
-        await self._readiness.wait_for_election()
-        await write_initial_state(plan, self.runners.get(self.active_id, runners[0]).find_address("controller"))
+        leader = await self._readiness.wait_for_first_leader()
+        await write_initial_state(plan, leader.find_address("controller"))
         await self._follower.refresh()
-        await self._readiness.wait_until_applied()
+        await self._readiness.wait_until_applied(is_required=True)
         for node_id in plan.killed:
             await self.kill(node_id)
-        await self._readiness.wait_for_election()
+        await self._readiness.wait_for_election(is_required=True)
         runners[0].process.tools.prepare_class_archive()
 
     def _describe_first_voter(self, voter_id: int) -> Voter:

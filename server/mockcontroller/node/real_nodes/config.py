@@ -11,13 +11,14 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution, parse_version
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.protocol.releases import RELEASES, release_number
+from mockcontroller.node.real_brokers.restart import choose_version
 from mockcontroller.node.real_nodes.environment import find_build
 from mockcontroller.node.real_nodes.properties import is_passed_on
 from mockcontroller.options.cluster import list_own_options
 from mockcontroller.options.listener_config import LOCAL_HOSTS
 from mockcontroller.options.mock_only import MockOnly, check_fault_parameters, check_options
 from mockcontroller.options.node_settings import Settings, read
-from mockcontroller.options.table import KAFKA_HOME_VARIABLE, MAX_REAL_NODES, OPTIONS
+from mockcontroller.options.table import KAFKA_HOME_VARIABLE, MAX_REAL_NODES, OPTIONS, MockOnlyError
 from mockcontroller.real_kafka.tools import KafkaTools
 
 if TYPE_CHECKING:
@@ -44,13 +45,21 @@ class RealNodeConfig(NamedTuple):
             return False
         return node.behaviour.patched or not self.is_patched
 
-    def choose_tools(self, node: NodeConfig, version: str | None = None) -> Callable[[], KafkaTools]:
-        """Return the function that fetches the node's Kafka. ``version`` selects a patch release of stock Kafka."""
+    def check_patch(self, node: NodeConfig) -> None:
+        """Raise ``MockOnlyError`` for a patched node, unless it is the build with its own guards."""
+        if not node.behaviour.patched:
+            return
+        if not self.uses_build(node):
+            raise MockOnly.PATCH.build_error()
+        if node.values["guards"] is not None:
+            raise MockOnlyError(OPTIONS["guards"].flag, OPTIONS["guards"].mock_only)
+
+    def choose_tools(self, node: NodeConfig) -> Callable[[], KafkaTools]:
+        """Return the function that fetches the node's Kafka. Raises ``MockOnlyError``."""
+        self.check_patch(node)
         if self.build is not None and self.uses_build(node):
             return partial(KafkaTools, self.build.version, build=self.build)
-        if node.behaviour.patched:
-            raise MockOnly.PATCH.build_error()
-        return partial(KafkaTools, version or node.facts.full)
+        return partial(KafkaTools, choose_version(str(node.values["release"])))
 
 
 def plan_real_nodes(options: Mapping[str, Any], build_plan: Callable[[Mapping[str, Any]], Plan]) -> Plan:
@@ -103,7 +112,7 @@ def _check_plan(plan: Plan, config: RealNodeConfig) -> None:
 
     node_ids = {node.node_id for node in plan.nodes}
     for node in plan.nodes:
-        config.choose_tools(node)
+        config.check_patch(node)
         if node.absent_voters_up and not node_ids.issuperset(node.voters):
             raise MockOnly.ABSENT_VOTERS.build_error()
     first = plan.nodes[0]

@@ -29,13 +29,13 @@ from kafkaproto.messages import NoOpRecord
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.records import BatchCutShortError, iter_batches
 from kafkaproto.sets import SchemaSet
+from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.log import Batch
     from kafkaproto.messages.fetch_response import PartitionData
     from kafkaproto.protocol.addresses import Address
 
-NO_LEADER = -1
 _POLL_S = 0.05
 _RESPONSE_TIMEOUT_S = 2.0
 

@@ -12,11 +12,12 @@ from kafkaproto.common.constants import CONTROLLER_ENDPOINTS
 from kafkaproto.kraft.metadata.quorum import count_majority
 from kafkaproto.messages import DescribeClusterRequest, DescribeClusterResponse
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
+from mockcontroller.node.errors import RealNodeError
 from mockcontroller.node.node_life import NodeStatus
 from mockcontroller.node.peer_client import probe_api_versions, send_request
 from mockcontroller.node.real_brokers.probe import has_applied
-from mockcontroller.node.real_nodes.log_follower import NO_LEADER
 from mockcontroller.real_kafka.process import POLL_S
+from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
     from mockcontroller.node.base_cluster import BaseCluster
@@ -63,26 +64,35 @@ class Readiness:
             broker = cluster.committed.brokers.get(runner.node_id)
             return broker is not None and not broker.fenced and broker.epoch >= start_offset and runner.serves("broker")
 
-        async def is_ready() -> bool:
-            nonlocal deadline
-            listens = runner.serves("controller")
-            has_joined = has_joined_quorum()
-            if not listens or (has_joined and cluster.active_id != NO_LEADER):
-                deadline = trio.current_time() + self._patience_s
-            if not listens:
-                return False
-            if has_joined and (not runner.config.is_broker or is_unfenced()):
-                return True
-            if needs_leader:
-                return False
+        def may_give_up() -> bool:
             if trio.current_time() > deadline:
                 _log.warning("real node %d has not joined the quorum after %g s", runner.node_id, self._patience_s)
                 return True
             return not self._has_majority()
 
+        async def is_ready() -> bool:
+            nonlocal deadline
+            if not runner.serves("controller"):
+                deadline = trio.current_time() + self._patience_s
+                return False
+            if has_joined_quorum():
+                if not runner.config.is_broker or is_unfenced():
+                    return True
+                if cluster.active_id != NO_LEADER:
+                    # The broker may be waiting for its old session to expire.
+                    deadline = trio.current_time() + self._patience_s
+            return not needs_leader and may_give_up()
+
         return is_ready
 
-    async def wait_for_election(self) -> None:
+    async def wait_for_first_leader(self) -> NodeRunner:
+        """Return the leader of a new cluster. Raises `RealNodeError` if there is none."""
+        await self.wait_for_election(is_required=True)
+        if self._cluster.active_id == NO_LEADER:
+            raise RealNodeError("a majority of the voters has exited")
+        return self._runners[self._cluster.active_id]
+
+    async def wait_for_election(self, *, is_required: bool = False) -> None:
         """Return once a running node leads, or, without a majority, once none does."""
 
         async def has_settled() -> bool:
@@ -91,9 +101,9 @@ class Readiness:
                 return leader is None or leader.status is NodeStatus.PAUSED
             return leader is not None and leader.status is NodeStatus.RUNNING
 
-        await self._wait_until(has_settled, "the quorum has not elected a leader")
+        await self._wait_until(has_settled, "the quorum has not elected a leader", is_required=is_required)
 
-    async def wait_until_applied(self) -> None:
+    async def wait_until_applied(self, *, is_required: bool = False) -> None:
         """Return once all running nodes respond from the metadata that is committed now."""
         image = self._cluster.committed
         offset = image.end_offset - 1
@@ -111,7 +121,7 @@ class Readiness:
                 pending_ids.remove(node_id)
             return True
 
-        await self._wait_until(have_applied, "a node has not caught up with the metadata log")
+        await self._wait_until(have_applied, "a node has not caught up with the metadata log", is_required=is_required)
 
     async def _has_applied(self, runner: NodeRunner, offset: int, controller_ids: Collection[int]) -> bool:
         image = self._cluster.committed
@@ -155,10 +165,16 @@ class Readiness:
     def _patience_s(self) -> float:
         return _PATIENCE_S + _FETCH_TIMEOUTS_PER_ELECTION * self._cluster.plan.nodes[0].fetch_timeout_s
 
-    async def _wait_until(self, condition: Callable[[], Awaitable[bool]], problem: str) -> None:
-        """Wait for a condition. If Kafka never reaches it, that is a result for the test to see, and no error."""
+    async def _wait_until(self, condition: Callable[[], Awaitable[bool]], problem: str, *, is_required: bool) -> None:
+        """Wait for a condition, and raise `RealNodeError` if it ``is_required`` and Kafka never reaches it.
+
+        The initial state is required. What follows an action of a test is a result for that test to see.
+        """
         with trio.move_on_after(self._patience_s):
             while not await condition():  # noqa: ASYNC110 - real nodes announce no change
                 await trio.sleep(POLL_S)
             return
-        _log.warning("%s after %g s", problem, self._patience_s)
+        message = f"{problem} after {self._patience_s:g} s"
+        if is_required:
+            raise RealNodeError(message)
+        _log.warning("%s", message)

@@ -76,6 +76,11 @@ class NodeRunner(ProcessRunner[NodeProcess]):
             self.check(action)
             yield
 
+    async def wait_for_actions(self) -> None:
+        """Return once the actions that have or await a turn have ended."""
+        async with self._turns:
+            pass
+
     def launch(self, hooks: ProxyHooks, is_ready: Callable[[], Awaitable[bool]]) -> None:
         """Launch a process, and return at once. Raises `RealNodeError`."""
         self.check(Action.START)

@@ -1,4 +1,4 @@
-"""``--kafka-home`` decides which nodes run the user's build."""
+"""Each real node runs stock Kafka of the version that it names, or the build of ``--kafka-home``."""
 
 import pytest
 
@@ -41,6 +41,26 @@ def test_build_runs_its_release_except_for_vanilla_nodes_beside_patched_ones(mak
 def test_stock_kafka_never_stands_in_for_the_build(make_build, nodes):
     with pytest.raises(MockOnlyError, match="--kafka-home"):
         list_nodes_of_build(kafka_home=make_build("4.2.1"), nodes=nodes)
+
+
+@pytest.mark.parametrize("options", [{"guards": "none"}, {"nodes": "1=4.2/guards=none"}])
+def test_patched_build_cannot_do_without_its_guards(make_build, options):
+    with pytest.raises(MockOnlyError, match="--guards"):
+        list_nodes_of_build(kafka_home=make_build("4.2.1"), behaviour="patched", **options)
+
+
+@pytest.mark.parametrize(
+    ("options", "versions"),
+    [
+        ({"release": "4.2.0"}, ["4.2.0"]),
+        ({"release": 4.2}, ["4.2.1"]),
+        ({"nodes": "1=4.2.0,2=4.2"}, ["4.2.0", "4.2.1"]),
+    ],
+)
+def test_stock_node_runs_the_patch_release_that_is_named(options, versions):
+    plan = Plan.of({"real_nodes": True, **options})
+    assert [plan.real_nodes.choose_tools(node).args for node in plan.nodes] == [(version,) for version in versions]
+    assert plan.real_nodes.choose_tools(plan.nodes[0].with_release("4.3.0")).args == ("4.3.0",)
 
 
 def test_build_before_the_oldest_release_is_rejected(make_build):

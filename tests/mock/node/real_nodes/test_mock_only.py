@@ -66,7 +66,14 @@ def test_plan_names_the_feature_that_real_nodes_lack(options, feature, tmp_path,
 
 @pytest.mark.parametrize(
     "options",
-    [{"authorizer": "none"}, {"config_validation": "off"}, {"static_configs": False}, {"scenario": "lost-majority"}],
+    [
+        {"authorizer": "none"},
+        {"config_validation": "off"},
+        {"static_configs": False},
+        {"scenario": "lost-majority"},
+        {"guards": "none"},
+        {"guards": ["none"]},
+    ],
 )
 def test_value_that_describes_kafka_is_accepted_for_stock_nodes(options):
     plan = Plan.of({**options, "real_nodes": True})
