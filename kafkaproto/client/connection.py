@@ -34,6 +34,7 @@ from kafkaproto.client.errors import (
     UnsupportedByServerError,
 )
 from kafkaproto.client.tls import raise_refusal
+from kafkaproto.client.version_choice import sort_by_preference
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import record_request
 from kafkaproto.errors import DecodeError, EncodeError, UnsupportedVersionError
@@ -125,8 +126,8 @@ class Connection:
             return self._versions
 
     async def _negotiate_versions(self, deadline: float) -> NodeApiVersions:
-        """Send ApiVersions in the highest version, and again in a lower version if the node rejects that."""
-        version = ApiVersionsRequest.schema().valid_versions.highest
+        """Send ApiVersions in the highest stable version, and again in a lower version if the node rejects that."""
+        version = ApiVersionsRequest.schema().stable_versions.highest
         response = await self._send_api_versions(version, deadline)
         if response.error_code == ErrorCode.UNSUPPORTED_VERSION:
             fallback_version = _choose_fallback_version(response, version)
@@ -148,11 +149,11 @@ class Connection:
         return cast("ApiVersionsResponse", await self._exchange(request, version, deadline))
 
     def version_of(self, request: type[Message]) -> int:
-        """Return the highest version of the request that both sides support.
+        """Return the highest version of the request that both sides support, and a stable one if there is any.
 
         Raises ``UnsupportedByServerError`` if there is none.
         """
-        return self.list_common_versions(request)[-1]
+        return sort_by_preference(request, self.list_common_versions(request))[0]
 
     def list_common_versions(self, request: type[Message]) -> range:
         """Return the versions of the request that both sides support.
@@ -180,7 +181,7 @@ class Connection:
     ) -> R:
         """Send a request, and return its response as an instance of the class ``answer``.
 
-        Without ``version``, the request is sent in the highest common version.
+        Without ``version``, the request is sent in that of ``version_of``.
 
         Before anything is sent, it raises ``UnsupportedByServerError``, ``UnsupportedVersionError`` for a field that
         the version lacks, ``ConfigError`` for a value that can't be encoded, or ``ThrottledError``. It also raises

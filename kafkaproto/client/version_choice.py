@@ -8,7 +8,7 @@ A *layout* has the fields of one version of a message, with their order and enco
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable
 
 from kafkaproto.errors import UnsupportedVersionError
 from kafkaproto.layout import nodes
@@ -16,12 +16,16 @@ from kafkaproto.message_codec import codec_of
 from kafkaproto.messages.base import Message, Struct
 
 
-def choose_version(message: Message, versions: Sequence[int]) -> int:
-    """Return the highest version that can carry all of the message's values, or the highest version if none can.
+def sort_by_preference(request: type[Message], versions: Iterable[int]) -> list[int]:
+    """Return the versions from the highest down, with an unstable one last, since a node's form of it may differ."""
+    stable_versions = request.schema().stable_versions
+    return sorted(versions, key=lambda version: (version in stable_versions, version), reverse=True)
 
-    ``versions`` must be in ascending order.
-    """
-    for version in reversed(versions):
+
+def choose_version(message: Message, versions: Iterable[int]) -> int:
+    """Return the most preferred version that can carry all of the message's values, or else the most preferred one."""
+    preferred_versions = sort_by_preference(type(message), versions)
+    for version in preferred_versions:
         try:
             layout = codec_of(message.schema(), version).layout
         except UnsupportedVersionError:
@@ -29,7 +33,7 @@ def choose_version(message: Message, versions: Sequence[int]) -> int:
             continue
         if _can_carry_struct(layout.root, message):
             return version
-    return versions[-1]
+    return preferred_versions[0]
 
 
 def _can_carry(node: nodes.Node, value: object) -> bool:

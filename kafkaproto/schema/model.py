@@ -145,6 +145,12 @@ class MessageSchema:
     header_versions: Mapping[Versions, int] = field(default_factory=dict)
     """The header version for each range of message versions, if the definition declares them (KIP-1313)."""
 
+    @property
+    def stable_versions(self) -> Versions:
+        """The valid versions without an unstable one, whose format may still change."""
+        valid = self.valid_versions
+        return Versions(valid.lowest, valid.highest - 1) if self.latest_version_unstable else valid
+
     def struct(self, name: str) -> StructSpec:
         """Return the struct with this name, which may be the root."""
         if name == self.root.name and name not in self.structs:

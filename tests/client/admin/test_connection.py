@@ -49,8 +49,8 @@ from tests.support.client.scripted import (
 )
 
 ADDRESS = Address("controller", 9093)
-LATEST_VERSION = 5
-"""The highest version of ApiVersions in the bundled schemas."""
+LATEST_VERSION = ApiVersionsRequest.schema().stable_versions.highest
+"""The highest stable version of ApiVersions in the bundled schemas."""
 DEFAULT_REQUEST_TIMEOUT_S = 30
 TLS_ALERT = bytes.fromhex("15030300020250")
 

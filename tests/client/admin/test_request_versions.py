@@ -1,5 +1,6 @@
 """Tests that ``AdminClient.request`` picks a version that carries every field, whenever one exists."""
 
+import json
 import random
 
 import pytest
@@ -60,8 +61,9 @@ def draw_case(rng, name):
 
 
 def find_expected_version(message, versions):
-    """Return the highest version that loses no field, or the highest of all if each loses one."""
-    return max((version for version in versions if survives_round_trip(message, version)), default=versions[-1])
+    """Return the highest version that loses no field, or of all if each loses one. A stable version comes first."""
+    candidates = [version for version in versions if survives_round_trip(message, version)] or versions
+    return max([version for version in candidates if version in message.schema().stable_versions] or candidates)
 
 
 def test_highest_version_that_carries_the_request_is_chosen(seed):
@@ -72,10 +74,27 @@ def test_highest_version_that_carries_the_request_is_chosen(seed):
             message, versions = draw_case(rng, name)
             expected = find_expected_version(message, versions)
             assert choose_version(message, versions) == expected, (message, versions)
-            if expected != versions[-1]:
+            if expected < min(versions[-1], message.schema().stable_versions.highest):
                 requests_needing_an_older_version.add(name)
     # Without enough such requests, always choosing the highest version would pass.
     assert len(requests_needing_an_older_version) >= 10
+
+
+@pytest.mark.parametrize(("fields", "expected"), [({}, 0), ({"draft": 1}, 1)])
+def test_unstable_version_is_chosen_only_for_a_field_that_needs_it(tmp_path, fields, expected):
+    definition = {
+        "apiKey": 1000,
+        "type": "request",
+        "name": "DraftRequest",
+        "validVersions": "0-1",
+        "flexibleVersions": "0+",
+        "latestVersionUnstable": True,
+        "fields": [{"name": "Draft", "type": "int8", "versions": "1+", "ignorable": True}],
+    }
+    (tmp_path / "DraftRequest.json").write_text(json.dumps(definition))
+    message = kafkaproto.SchemaSet.from_path(tmp_path).message("DraftRequest")(**fields)
+
+    assert choose_version(message, range(2)) == expected
 
 
 @pytest.mark.parametrize("name", REQUESTS)
