@@ -22,7 +22,7 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from kafkaproto.backends.native import backend
 from kafkaproto.errors import DecodeError, Location, Refused
-from kafkaproto.layout.nodes import Layout
+from kafkaproto.layout.nodes import HeaderValues, Layout
 from kafkaproto.messages.base import Message, Struct
 
 if TYPE_CHECKING:
@@ -192,19 +192,8 @@ def any_request_reader(
     return decode
 
 
-def frame_writer(header: Codec, body: Codec, values: Mapping[str, str]) -> Callable[..., bytes]:
-    """Return a function that writes a whole frame. The function may raise any error if it can't write the frame.
-
-    ``values`` maps each header attribute, in wire order, to a number or a name. A number such as ``"18"`` is written
-    as a constant. A name such as ``"correlation_id"`` becomes another argument of the function, after the message.
-    """
-    root = header.layout.root
-    has_expected_fields = [field.attribute for field in root.fields] == list(values)
-    has_tagged_fields = root.tags is not None and bool(root.tags.fields)
-    if not has_expected_fields or has_tagged_fields:
-        # The caller encodes such a header separately.
-        return _reject
-
+def frame_writer(header: Codec, body: Codec, values: HeaderValues) -> Callable[..., bytes]:
+    """Return a function that writes a whole frame. The function may raise any error if it can't write the frame."""
     classes = (header.classes, body.classes)
     if backend == "native":
         from kafkaproto.backends.native import program

@@ -14,10 +14,11 @@ from collections.abc import Callable, Iterable
 from functools import cache
 from itertools import chain
 from pathlib import Path
-from typing import TYPE_CHECKING, Protocol, cast, overload
+from typing import TYPE_CHECKING, Any, Protocol, cast, overload
 
 from kafkaproto.codec import API_KEY_AND_VERSION, REFUSALS, Codec, any_request_reader, frame_reader, frame_writer
 from kafkaproto.errors import DecodeError, EncodeError, UnknownMessageError
+from kafkaproto.layout.nodes import HeaderValues
 from kafkaproto.message_codec import M, MessageCodec, codec_of
 from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.messages.base import Message
@@ -33,6 +34,7 @@ if TYPE_CHECKING:
 
 _API_KEY_OFFSET = frames.LENGTH_BYTES
 _API_VERSION_OFFSET = _API_KEY_OFFSET + 2
+_NO_FURTHER_FIELDS: dict[str, object] = {}
 
 
 class _RequestDecoder(Protocol):
@@ -253,40 +255,51 @@ class SchemaSet(MessageCodec):
         return explain_response(bytes(frame), schema, version, self.definitions)
 
     def encode_request(
-        self, message: Message, version: int, *, correlation_id: int = 0, client_id: str | None = None
+        self,
+        message: Message,
+        version: int,
+        *,
+        correlation_id: int = 0,
+        client_id: str | None = None,
+        **header_fields: object,
     ) -> bytes:
         """Encode the whole frame of a request.
 
-        Raises the same errors as ``encode``, and ``EncodeError`` if the message is not a request.
+        Further keywords set the other fields that this set's RequestHeader has, such as ``client_instance_id``.
+
+        Raises the same errors as ``encode``, ``EncodeError`` if the message is not a request, and ``TypeError`` for a
+        keyword that is no field of the header.
         """
         write = self._frame_writers.get((type(message), version)) or self._cache_request_writer(message, version)
         try:
-            return write(message, correlation_id, client_id)
+            return write(message, correlation_id, client_id, header_fields)
         except Exception:  # an unusual value may cause any error; `encode` writes it, or raises a descriptive error
-            return self._encode_request_in_parts(message, version, correlation_id, client_id)
+            pass
+        return self._encode_request_in_parts(
+            message, version, correlation_id=correlation_id, client_id=client_id, **header_fields
+        )
+
+    def reencode_request(self, request: Request) -> bytes:
+        """Encode the frame of a request with its whole header, as a proxy does after it has changed the body.
+
+        Raises the same errors as ``encode``.
+        """
+        header = self.encode(request.header, request.header_version)
+        return frames.with_length(header + self.encode(request.body, request.api_version))
 
     def _cache_request_writer(self, message: Message, version: int) -> Callable[..., bytes]:
         schema = _require_kind(message, MessageKind.REQUEST)
-        header_codec = self._find_header_codec(schema, version)
-        header_values = frames.request_header_values(schema, version)
-        write = frame_writer(header_codec, codec_of(schema, version), header_values)
+        values = HeaderValues(_identify_in_header(schema, version), arguments=("correlation_id", "client_id"))
+        write = frame_writer(self._find_header_codec(schema, version), codec_of(schema, version), values)
         self._frame_writers[type(message), version] = write
         return write
 
-    def _encode_request_in_parts(
-        self, message: Message, version: int, correlation_id: int, client_id: str | None
-    ) -> bytes:
+    def _encode_request_in_parts(self, message: Message, version: int, **header_fields: Any) -> bytes:
         schema = _require_kind(message, MessageKind.REQUEST)
         header_version = frames.request_header_version(schema, version)
         header_class = self._find_header_class(RequestHeader, header_version)
-        header = header_class(
-            request_api_key=schema.api_key or 0,
-            request_api_version=version,
-            correlation_id=correlation_id,
-            client_id=client_id,
-        )
-        body = self.encode(message, version)
-        return frames.with_length(self.encode(header, header_version) + body)
+        header = header_class(**_identify_in_header(schema, version), **header_fields)
+        return self.reencode_request(Request(header, header_version, message))
 
     def encode_response(self, message: Message, version: int, *, correlation_id: int) -> bytes:
         """Encode the whole frame of a response.
@@ -295,14 +308,14 @@ class SchemaSet(MessageCodec):
         """
         write = self._frame_writers.get((type(message), version)) or self._cache_response_writer(message, version)
         try:
-            return write(message, correlation_id)
+            return write(message, correlation_id, _NO_FURTHER_FIELDS)
         except Exception:  # an unusual value may cause any error; `encode` writes it, or raises a descriptive error
             return self._encode_response_in_parts(message, version, correlation_id)
 
     def _cache_response_writer(self, message: Message, version: int) -> Callable[..., bytes]:
         schema = _require_kind(message, MessageKind.RESPONSE)
         header_codec = self._find_header_codec(schema, version)
-        write = frame_writer(header_codec, codec_of(schema, version), frames.response_header_values())
+        write = frame_writer(header_codec, codec_of(schema, version), HeaderValues({}, arguments=("correlation_id",)))
         self._frame_writers[type(message), version] = write
         return write
 
@@ -317,6 +330,11 @@ class SchemaSet(MessageCodec):
 @cache
 def _load_bundled_set(*overlays: str) -> SchemaSet:
     return SchemaSet(bundled_definitions(*overlays))
+
+
+def _identify_in_header(request: MessageSchema, version: int) -> dict[str, Any]:
+    """Return the fields of a request's header that follow from the request itself."""
+    return {"request_api_key": request.api_key, "request_api_version": version}
 
 
 def _require_kind(message: Message, kind: MessageKind) -> MessageSchema:

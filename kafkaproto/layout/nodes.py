@@ -9,6 +9,7 @@ JSON form.
 from __future__ import annotations
 
 import uuid
+from collections.abc import Mapping
 from enum import Enum
 from typing import NamedTuple
 
@@ -193,3 +194,13 @@ MAX_TAGS = 10_000
 
 MAX_VARINT_BYTES = 5
 """The maximum size of an unsigned varint, which has 32 bits in groups of seven."""
+
+
+class HeaderValues(NamedTuple):
+    """Where ``encode_frame(message, *arguments, further)`` gets the values of a header, by their attributes.
+
+    The dict ``further`` may have any other field of the header. A field that it lacks has its default.
+    """
+
+    constants: Mapping[str, int]
+    arguments: tuple[str, ...]

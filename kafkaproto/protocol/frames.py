@@ -108,11 +108,12 @@ def header_schema(definitions: Mapping[str, MessageSchema], header: type[Message
     """Return the definition to use for a version of a header.
 
     The bundled definition is preferred, because callers expect its class. The definition in ``definitions`` is used
-    only if it replaces the bundled one, or if the bundled one lacks the version.
+    only if it replaces the bundled one, or if the bundled one lacks the version or one of its fields.
     """
     bundled = header.schema()
     custom = definitions.get(header.NAME, bundled)
-    if custom.replaces or version not in bundled.valid_versions:
+    has_further_fields = custom.field_count > bundled.field_count
+    if custom.replaces or has_further_fields or version not in bundled.valid_versions:
         return custom
     return bundled
 
@@ -140,21 +141,6 @@ def detect_response_version(frame: bytes, api_key: int, version: int) -> int:
     # In every version, the body begins with an int16 error code.
     error_code = int.from_bytes(frame[_RESPONSE_V0_BODY_AT : _RESPONSE_V0_BODY_AT + 2], "big")
     return 0 if error_code == ErrorCode.UNSUPPORTED_VERSION else version
-
-
-def request_header_values(request: MessageSchema, version: int) -> Mapping[str, str]:
-    """Map each field of a request header to the Python expression that a compiled encoder writes for it."""
-    return {
-        "request_api_key": str(request.api_key),
-        "request_api_version": str(version),
-        "correlation_id": "correlation_id",
-        "client_id": "client_id",
-    }
-
-
-def response_header_values() -> Mapping[str, str]:
-    """Map each field of a response header to the Python expression that a compiled encoder writes for it."""
-    return {"correlation_id": "correlation_id"}
 
 
 def with_length(payload: bytes) -> bytes:

@@ -203,10 +203,14 @@ class Writer:
         They are unknown tagged fields, and each set, non-ignorable field that this version lacks.
         """
         yield f"{target}.unknown_tagged_fields is not {self.source.bind_global((), 'NO_TAGS')}"
+        yield from self.iter_absent_conditions(node, lambda attribute: f"{target}.{attribute}")
+
+    def iter_absent_conditions(self, node: nodes.Struct, format_value: Callable[[str], str]) -> Iterator[str]:
+        """Yield for each non-ignorable field that this version lacks the condition that it is set."""
         for absent in node.absent:
             if not absent.ignorable:
                 yield self.format_is_not_default(
-                    f"{target}.{absent.attribute}", absent.default, struct_name=absent.struct, name=absent.attribute
+                    format_value(absent.attribute), absent.default, struct_name=absent.struct, name=absent.attribute
                 )
 
     def bind_class(self, name: str) -> str:

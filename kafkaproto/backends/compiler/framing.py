@@ -16,7 +16,9 @@ For HeartbeatResponse v0 they are as follows, without the lines for defaults and
         frame.trailing = len(data) - o - 10
         return frame
 
-    def encode_frame(message, correlation_id):
+    def encode_frame(message, correlation_id, further):
+        if further:
+            raise Refused
         if type(message) is not HeartbeatResponse:
             raise Refused
         return PACK_iih(6, correlation_id, message.error_code)
@@ -24,13 +26,14 @@ For HeartbeatResponse v0 they are as follows, without the lines for defaults and
 ``o`` is the offset in ``data``. ``new`` is ``object.__new__``, which skips ``__init__``. ``READ_iih`` and ``PACK_iih``
 unpack and pack the ``struct`` format ``>iih``, in which ``i`` is an int32 and ``h`` an int16.
 
-The functions raise an exception for invalid input, and the decoder also for a header with tagged fields. The caller
-then handles header and body separately.
+The functions raise an exception for invalid input, and the decoder also for tagged fields in a header that defines
+none. The caller then handles header and body separately.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
+from functools import partial
 from typing import NamedTuple
 
 from kafkaproto.backends.compiler.decoder import Classes, Reader
@@ -65,9 +68,10 @@ def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
             reader.add_to_run("i", length)
             # The length does not count its own 4 bytes.
             reader.call_after_run(lambda: reader.reject_if(f"{length} != len(data) - 4"))
-            # The header is assumed to have no tagged fields, which is checked afterwards, so that the run can continue
-            # into the body.
-            reader.read_struct(framed.header.root, header, reject_tags=True)
+            # A header that defines no tagged fields is assumed to have none, which is checked afterwards, so that the
+            # run can continue into the body.
+            tags = framed.header.root.tags
+            reader.read_struct(framed.header.root, header, reject_tags=tags is None or not tags.fields)
             reader.read_struct(framed.body.root, body)
             # Unpack the fields that are still queued.
             reader.flush()
@@ -81,30 +85,59 @@ def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
             source.add_line(f"return {frame}")
 
 
-def write_frame_writer(source: Source, framed: Framed, values: Mapping[str, str]) -> None:
-    """Write ``encode_frame(message, …)``, which returns the bytes.
-
-    ``values`` has an expression for each attribute of the header. If the expression is a name, this is one more
-    parameter of the function.
-    """
-    parameters = [value for value in values.values() if value.isidentifier()]
-    with source.open_function(f"encode_frame({', '.join(['message', *parameters])})"):
+def write_frame_writer(source: Source, framed: Framed, values: nodes.HeaderValues) -> None:
+    """Write ``encode_frame(message, …, further)``, which returns the bytes."""
+    parameters = ["message", *values.arguments, "further"]
+    with source.open_function(f"encode_frame({', '.join(parameters)})"):
         # Reserve the names of the parameters, so that no local variable gets one.
         for name in parameters:
             source.allocate_local(name)
-        message = source.allocate_local("message")
-        writer = Writer(source, framed.classes)
-        # On exit, ``writer.bytes_expression`` is the expression for all bytes that the block wrote.
-        with writer.collect_bytes():
-            # A placeholder for the int32 length, which the writer either fills in or drops.
-            writer.add_fixed("i", FRAME_LENGTH)
-            writer.write_fields(framed.header.root, lambda field: values[field.attribute])
-            writer.write_struct(framed.body.root, message)
-        if writer.has_frame_length:
-            # The writer filled in the length: one call packs the frame, and its size is known before that call.
-            source.add_line(f"return {writer.bytes_expression}")
-        else:
-            frame = source.allocate_local("frame")
-            # The writer dropped the placeholder, so measure the encoded bytes and prepend their length.
-            source.add_line(f"{frame} = {writer.bytes_expression}")
-            source.add_line(f"return {source.define_pack('i')}(len({frame})) + {frame}")
+        header = framed.header.root
+        defaults = framed.classes[header.name]()
+        given = {name: str(number) for name, number in values.constants.items()}
+        given |= {name: name for name in values.arguments}
+        default_by_name = {
+            name: source.define_global(f"HEADER_{name}", partial(getattr, defaults, name))
+            for name in defaults.FIELDS
+            if name not in given
+        }
+
+        with source.open_block("if further:"):
+            if default_by_name:
+                names = source.define_global("FURTHER_FIELDS", lambda: frozenset(default_by_name))
+                with source.open_block(f"if {names}.issuperset(further):"):
+                    further = {name: f"further.get({name!r}, {default})" for name, default in default_by_name.items()}
+                    _write_frame(source, framed, header, given | further)
+            source.add_line("raise Refused")
+        # Most calls set no further field, and then none has to be compared with its default.
+        _write_frame(source, framed, _keep_optional_fields(header, given), given | default_by_name)
+
+
+def _keep_optional_fields(header: nodes.Struct, attributes: Container[str]) -> nodes.Struct:
+    """Return the header with only these of its absent and tagged fields."""
+    header = header._replace(absent=tuple(field for field in header.absent if field.attribute in attributes))
+    if header.tags is None:
+        return header
+    tagged_fields = tuple(tagged for tagged in header.tags.fields if tagged.field.attribute in attributes)
+    return header._replace(tags=header.tags._replace(fields=tagged_fields))
+
+
+def _write_frame(source: Source, framed: Framed, header: nodes.Struct, expressions: Mapping[str, str]) -> None:
+    """Write the lines that return the frame. ``expressions`` has one for each attribute of the header."""
+    writer = Writer(source, framed.classes)
+    for condition in writer.iter_absent_conditions(header, expressions.__getitem__):
+        writer.reject_if(condition)
+    # On exit, ``writer.bytes_expression`` is the expression for all bytes that the block wrote.
+    with writer.collect_bytes():
+        # A placeholder for the int32 length, which the writer either fills in or drops.
+        writer.add_fixed("i", FRAME_LENGTH)
+        writer.write_fields(header, lambda field: expressions[field.attribute])
+        writer.write_struct(framed.body.root, "message")
+    if writer.has_frame_length:
+        # The writer filled in the length: one call packs the frame, and its size is known before that call.
+        source.add_line(f"return {writer.bytes_expression}")
+    else:
+        frame = source.allocate_local("frame")
+        # The writer dropped the placeholder, so measure the encoded bytes and prepend their length.
+        source.add_line(f"{frame} = {writer.bytes_expression}")
+        source.add_line(f"return {source.define_pack('i')}(len({frame})) + {frame}")

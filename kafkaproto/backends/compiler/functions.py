@@ -9,14 +9,14 @@ caller then falls back to the slower reference codec, or for a frame to handling
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from typing import Any
 
 from kafkaproto.backends.compiler.decoder import Classes, write_reader
 from kafkaproto.backends.compiler.encoder import write_writer
 from kafkaproto.backends.compiler.framing import Framed, write_frame_reader, write_frame_writer
 from kafkaproto.backends.compiler.source import Source, TooDeep
-from kafkaproto.layout.nodes import Layout
+from kafkaproto.layout.nodes import HeaderValues, Layout
 
 Function = Callable[..., Any]
 
@@ -41,12 +41,9 @@ def frame_reader(header: Layout, body: Layout, classes: tuple[Classes, Classes],
 
 
 def frame_writer(
-    header: Layout, body: Layout, classes: tuple[Classes, Classes], values: Mapping[str, str]
+    header: Layout, body: Layout, classes: tuple[Classes, Classes], values: HeaderValues
 ) -> Function | None:
-    """Compile ``encode_frame(message, …)``, which returns the frame.
-
-    ``values`` has a source expression for each attribute of the header. Each one that is a name becomes a parameter.
-    """
+    """Compile ``encode_frame(message, …)``, which returns the frame."""
     return _compile(
         "encode_frame",
         f"frame of {_format_title(body)}",

@@ -71,6 +71,18 @@ static int write_unknown(Output *out, Unknown *unknown, int64_t before, uint32_t
     return 1;
 }
 
+/* Write a tagged field and count it, unless it has its default. */
+int write_tagged(Output *out, const Field *field, PyObject *value, uint32_t *count) {
+    int same = is_blank(out->state, field, value);
+    if (same) return same > 0;
+    ++*count;
+    if (!room(out, MAX_VARINT_BYTES)) return 0;
+    out->p = put_varint(out->p, (uint32_t)field->tag);
+    Py_ssize_t behind_size = reserve(out);
+    if (behind_size < 0 || !write_node(out, &field->node, value)) return 0;
+    return fill(out, behind_size, (uint64_t)(out->p - out->start - behind_size));
+}
+
 /* The tag section has the fields that differ from their defaults, and the unknown ones. */
 static int write_tags(Output *out, const Struct *s, PyObject *value) {
     Unknown unknown = {.previous = -1};
@@ -80,15 +92,7 @@ static int write_tags(Output *out, const Struct *s, PyObject *value) {
     for (Py_ssize_t i = 0; i < s->tagged.count; i++) {
         const Field *field = &s->tagged.items[i];
         if (!write_unknown(out, &unknown, field->tag, &count)) return 0;
-        int same = is_blank(out->state, field, SLOT(value, field->at));
-        if (same < 0) return 0;
-        if (same) continue;
-        count++;
-        if (!room(out, MAX_VARINT_BYTES)) return 0;
-        out->p = put_varint(out->p, (uint32_t)field->tag);
-        Py_ssize_t behind_size = reserve(out);
-        if (behind_size < 0 || !write_node(out, &field->node, SLOT(value, field->at))) return 0;
-        if (!fill(out, behind_size, (uint64_t)(out->p - out->start - behind_size))) return 0;
+        if (!write_tagged(out, field, SLOT(value, field->at), &count)) return 0;
     }
     return write_unknown(out, &unknown, INT64_MAX, &count) && fill(out, behind_count, count);
 }

@@ -6,13 +6,12 @@ PyObject *reject(const State *state) {
     return NULL;
 }
 
-/* `header` and `values` are there only if whole frames are written.  `values` has a value for each field of the header, or
- * None if it is given with each call. */
+/* `header` and `sources` are there only if whole frames are written.  header.c describes them. */
 typedef struct {
     PyObject_HEAD
     const State *state; /* the type keeps the module alive, and with it the state */
     Struct *root, *header;
-    PyObject *values;
+    PyObject *sources;
 } Program;
 
 void free_object(PyObject *object) {
@@ -29,15 +28,15 @@ const Struct *struct_of(const State *state, PyObject *program) {
 }
 
 static PyObject *Program_new(PyTypeObject *type, PyObject *args, PyObject *keywords) {
-    PyObject *root, *header = NULL, *values = NULL;
+    PyObject *root, *header = NULL, *sources = NULL;
     (void)keywords;
-    if (!PyArg_ParseTuple(args, "O|OO!", &root, &header, &PyTuple_Type, &values)) return NULL;
+    if (!PyArg_ParseTuple(args, "O|OO!", &root, &header, &PyTuple_Type, &sources)) return NULL;
     Program *self = (Program *)new_object(type);
     if (!self) return NULL;
     self->state = PyType_GetModuleState(type);
     self->root = make_struct(root);
     if (self->root && header) self->header = make_struct(header);
-    self->values = values ? kept(values) : NULL;
+    self->sources = sources ? kept(sources) : NULL;
     if (!self->root || (header && !self->header)) Py_CLEAR(self);
     return (PyObject *)self;
 }
@@ -45,7 +44,7 @@ static PyObject *Program_new(PyTypeObject *type, PyObject *args, PyObject *keywo
 static int Program_traverse(PyObject *object, visitproc visit, void *arg) {
     Program *self = (Program *)object;
     Py_VISIT((PyObject *)Py_TYPE(object));
-    Py_VISIT(self->values);
+    Py_VISIT(self->sources);
     int stopped = visit_struct(self->root, visit, arg);
     return stopped ? stopped : visit_struct(self->header, visit, arg);
 }
@@ -56,7 +55,7 @@ static int Program_clear(PyObject *object) {
     Struct *root = self->root, *header = self->header;
     self->root = self->header = NULL;
     free_struct(root), free_struct(header);
-    Py_CLEAR(self->values);
+    Py_CLEAR(self->sources);
     return 0;
 }
 
@@ -114,24 +113,14 @@ static PyObject *Program_encode(PyObject *object, PyObject *message) {
     return finish(&out, written);
 }
 
-/* Write the values of the header's fields.  Those that are None come from the arguments. */
-static int write_header(Output *out, const Program *self, PyObject *const *given, Py_ssize_t count) {
-    Py_ssize_t used = 0;
-    for (Py_ssize_t i = 0; i < self->header->fields.count; i++) {
-        PyObject *value = PyTuple_GetItem(self->values, i);
-        if (value == Py_None) value = used < count ? given[used++] : NULL;
-        if (!write_node(out, &self->header->fields.items[i].node, value)) return 0;
-    }
-    return used == count && (!self->header->flexible || write_bytes(out, "", 1));
-}
-
 static PyObject *Program_encode_frame(PyObject *object, PyObject *const *args, Py_ssize_t count) {
     const Program *self = (Program *)object;
     Output out;
     begin(&out, self->state);
     out.p += 4;
     int was_on = PyGC_Disable(), written = 0;
-    if (self->header && count) written = write_header(&out, self, args + 1, count - 1) && write_struct(&out, self->root, args[0]);
+    if (self->header && self->sources && count)
+        written = write_header(&out, self->header, self->sources, args + 1, count - 1) && write_struct(&out, self->root, args[0]);
     if (was_on) PyGC_Enable();
     Py_ssize_t size = out.p - out.start - 4;
     put32(out.start, (uint32_t)size);
@@ -158,7 +147,7 @@ static PyMethodDef Program_methods[] = {
     {"decode", FAST(Program_decode), METH_FASTCALL, "(data, offset) -> (message, offset after it)"},
     {"decode_frame", decode_frame, METH_O, "(frame) -> an object with header and body"},
     {"encode", Program_encode, METH_O, "(message) -> bytes"},
-    {"encode_frame", FAST(Program_encode_frame), METH_FASTCALL, "(message, the header's values) -> frame"},
+    {"encode_frame", FAST(Program_encode_frame), METH_FASTCALL, "(message, the header's values, its further fields by name) -> frame"},
     {"to_json", Program_to_json, METH_O, "(message) -> its JSON form"},
     {"from_json", Program_from_json, METH_O, "(JSON form) -> message"},
     {0}};

@@ -130,6 +130,10 @@ PyObject *read_struct(Input *in, const Struct *s);
 /* encoder.c: 0 if the value is rejected.  An exception may be set. */
 int write_node(Output *out, const Node *node, PyObject *value);
 int write_struct(Output *out, const Struct *s, PyObject *value);
+int write_tagged(Output *out, const Field *field, PyObject *value, uint32_t *count);
+
+/* header.c: 0 if a value is rejected.  An exception may be set. */
+int write_header(Output *out, const Struct *s, PyObject *sources, PyObject *const *arguments, Py_ssize_t count);
 
 /* json.c: NULL if the value is rejected.  An exception may be set. */
 PyObject *struct_to_json(const State *state, const Struct *s, PyObject *object);

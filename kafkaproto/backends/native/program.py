@@ -85,24 +85,24 @@ def frame_reader(
 
 
 def frame_writer(
-    header: nodes.Layout, body: nodes.Layout, classes: tuple[Classes, Classes], values: Mapping[str, str]
+    header: nodes.Layout, body: nodes.Layout, classes: tuple[Classes, Classes], values: nodes.HeaderValues
 ) -> _native.Program:
-    """Build the program whose ``encode_frame`` writes a whole frame.
-
-    ``values`` has an expression for each attribute of the header: a number, or the name of an argument that
-    ``encode_frame`` gets after the message.
-    """
-    assert not (header.root.tags and header.root.tags.fields), "the C codec writes no tagged header fields"
+    """Build the program whose ``encode_frame`` writes a whole frame."""
     header_classes, body_classes = classes
-    header_constants: list[int | None] = []
-    for field in header.root.fields:
-        expression = values[field.attribute]
-        # None takes the value from the next argument.
-        constant = None if expression.isidentifier() else int(expression)
-        header_constants.append(constant)
-    return _native.Program(
-        _convert_struct(body.root, body_classes), _convert_struct(header.root, header_classes), tuple(header_constants)
-    )
+    header_struct = _convert_struct(header.root, header_classes)
+    defaults = header_classes[header.root.name]()
+
+    def find_source(attribute: str) -> tuple[int | str | None, object]:
+        """Return the pair that ``header.c`` describes."""
+        if attribute in values.constants:
+            return None, values.constants[attribute]
+        if attribute in values.arguments:
+            return values.arguments.index(attribute), None
+        return attribute, getattr(defaults, attribute)
+
+    fields = (*header_struct.fields, *header_struct.absent, *header_struct.tagged)
+    sources = tuple(find_source(field.attribute) for field in fields)
+    return _native.Program(_convert_struct(body.root, body_classes), header_struct, sources)
 
 
 def _convert_struct(node: nodes.Struct, classes: Classes) -> _Struct:

@@ -115,11 +115,11 @@ def test_single_segment_frame_equals_the_frame_encoded_in_parts(
         assert request_frame == schemas._encode_request_in_parts(
             request, version, correlation_id=CORRELATION_ID, client_id="é"
         )
-        assert schemas._frame_writers[type(request), version](request, CORRELATION_ID, "é") == request_frame
+        assert schemas._frame_writers[type(request), version](request, CORRELATION_ID, "é", {}) == request_frame
 
         response_frame = schemas.encode_response(response, version, correlation_id=CORRELATION_ID)
         assert response_frame == schemas._encode_response_in_parts(response, version, correlation_id=CORRELATION_ID)
-        assert schemas._frame_writers[type(response), version](response, CORRELATION_ID) == response_frame
+        assert schemas._frame_writers[type(response), version](response, CORRELATION_ID, {}) == response_frame
         assert schemas.decode_request(request_frame).body == request
         assert schemas.decode_response(response_frame, SAMPLE_API_KEY, version).body == response
 
@@ -164,4 +164,4 @@ def test_names_of_fields_do_not_clash_with_the_names_in_the_source(tmp_path: Pat
         frame = schemas.encode_request(message, version, correlation_id=CORRELATION_ID, client_id="me")
         assert schemas._cache_request_reader(frame)(frame).body == message
         writer = schemas._frame_writers[message_class, version]
-        assert writer(message, CORRELATION_ID, "me") == frame
+        assert writer(message, CORRELATION_ID, "me", {}) == frame

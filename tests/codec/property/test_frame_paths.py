@@ -43,10 +43,12 @@ class RequestFraming:
 
     def encode_in_one_step(self) -> bytes:
         write = BUNDLED._frame_writers[type(self.message), self.version]
-        return write(self.message, self.correlation_id, self.client_id)
+        return write(self.message, self.correlation_id, self.client_id, {})
 
     def encode_in_parts(self) -> bytes:
-        return BUNDLED._encode_request_in_parts(self.message, self.version, self.correlation_id, self.client_id)
+        return BUNDLED._encode_request_in_parts(
+            self.message, self.version, correlation_id=self.correlation_id, client_id=self.client_id
+        )
 
     def get_one_step_reader(self, frame: bytes) -> Callable[[bytes], Request]:
         return BUNDLED._request_readers.get(frame[HEADER_START]) or BUNDLED._cache_request_reader(frame)
@@ -69,7 +71,7 @@ class ResponseFraming:
 
     def encode_in_one_step(self) -> bytes:
         write = BUNDLED._frame_writers[type(self.message), self.version]
-        return write(self.message, self.correlation_id)
+        return write(self.message, self.correlation_id, {})
 
     def encode_in_parts(self) -> bytes:
         return BUNDLED._encode_response_in_parts(self.message, self.version, self.correlation_id)
