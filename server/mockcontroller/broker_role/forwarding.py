@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from kafkaproto.messages.base import Message
-from kafkaproto.messages.request_header import RequestHeader
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
@@ -58,25 +57,15 @@ def forward_to_leader(node: NodeState, context: RequestContext) -> ForwardedRequ
     return ForwardedRequest(forwarded, wrap=lambda response, _version: response, to_leader=True)
 
 
-def build_forwarded_request(context: RequestContext, body: Message, version: int | None = None) -> RequestContext:
-    """Build the request that a broker sends to the controller on behalf of its client.
+def build_forwarded_request(context: RequestContext, body: Message) -> RequestContext:
+    """Build the request that a broker forwards: the client's whole header, with this body of the same API."""
+    request = context.request
+    return build_context_at_controller(context, Request(request.header, request.header_version, body))
 
-    ``version`` defaults to the version of the client's request.
-    """
-    client_header = context.request.header
-    if version is None:
-        version = client_header.request_api_version
-    api_key = body.schema().api_key
-    assert api_key is not None
 
-    header = RequestHeader(
-        request_api_key=api_key,
-        request_api_version=version,
-        correlation_id=client_header.correlation_id,
-        client_id=client_header.client_id,
-    )
-    client = context.client._replace(kind="controller", forwarded=True)
-    return RequestContext(Request(header, context.request.header_version, body), client)
+def build_context_at_controller(context: RequestContext, request: Request) -> RequestContext:
+    """Return the context in which the controller gets a broker's request, under the principal of its client."""
+    return RequestContext(request, context.client._replace(kind="controller", forwarded=True))
 
 
 def is_not_leader_response(response: Message) -> bool:

@@ -119,10 +119,7 @@ async def _send_to_remote_leader(node: NodeState, context: RequestContext) -> Re
 
 def build_envelope(node: NodeState, context: RequestContext) -> EnvelopeRequest:
     """Build the Envelope that carries the request, with the principal and address of its client."""
-    request = context.request
-    frame = node.schema_set.encode_request(
-        request.body, request.api_version, correlation_id=request.correlation_id, client_id=request.client_id
-    )
+    frame = node.schema_set.reencode_request(context.request)
     principal_type, _, principal_name = context.client.principal.partition(":")
     principal = DefaultPrincipalData(type=principal_type, name=principal_name)
     return EnvelopeRequest(

@@ -6,6 +6,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from kafkaproto.messages import RequestHeader
 from mockcontroller.exchange.requests import FaultyResponse
 
 if TYPE_CHECKING:
@@ -51,7 +52,7 @@ class Completion:
 class ReceivedRequest:
     """A received request, whether or not it got a response.
 
-    * ``body`` is the typed message.
+    * ``body`` is the typed message, and ``header`` has each field that the definition of RequestHeader has.
     * ``client_id`` is ``None`` if the client sent null.
     * ``peer`` is the client's address, such as ``127.0.0.1:40123``. It is equal for all requests of a connection.
     * ``node_id`` is the receiving node, and ``listener`` the kind of listener at which the request arrived.
@@ -66,6 +67,7 @@ class ReceivedRequest:
     node_id: int
     listener: ListenerKind = "controller"
     completion: Completion | None = field(default=None, compare=False, repr=False)
+    header: RequestHeader = field(default_factory=RequestHeader, compare=False, repr=False)
 
     @classmethod
     def of(
@@ -82,6 +84,7 @@ class ReceivedRequest:
             node_id,
             client.kind,
             completion,
+            request.header,
         )
 
     @property

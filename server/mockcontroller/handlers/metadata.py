@@ -35,7 +35,7 @@ from kafkaproto.messages.metadata_response import (
 )
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.broker_role.forwarding import build_forwarded_request
+from mockcontroller.broker_role.forwarding import build_context_at_controller
 from mockcontroller.broker_role.metadata_cache import (
     INTERNAL_TOPICS,
     LiveBrokers,
@@ -116,7 +116,11 @@ def _build_creation_request(node: NodeState, context: RequestContext, names: lis
     request = CreateTopicsRequest(topics=topics, timeout_ms=_CREATE_TOPICS_TIMEOUT_MS)
     leader_ranges = node.raft.leader_api_versions or node.gates["controller"]
     _, highest = leader_ranges.get(ApiKey.CREATE_TOPICS, (0, _CREATE_TOPICS_VERSION))
-    return build_forwarded_request(context, request, min(highest, _CREATE_TOPICS_VERSION))
+    version = min(highest, _CREATE_TOPICS_VERSION)
+    frame = node.schema_set.encode_request(
+        request, version, correlation_id=context.request.correlation_id, client_id=context.request.client_id
+    )
+    return build_context_at_controller(context, node.schema_set.decode_request(frame))
 
 
 class _TopicDescriber:

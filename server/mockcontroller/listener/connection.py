@@ -24,7 +24,7 @@ from struct import Struct
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from kafkaproto.errors import DecodeError, EncodeError, KafkaProtoError
-from kafkaproto.messages import ApiVersionsRequest
+from kafkaproto.messages import ApiVersionsRequest, NoOpRecord
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.error_messages import fit_error_messages
@@ -363,10 +363,13 @@ class Connection:
 def read_unknown_api_versions(schema_set: SchemaSet, frame: bytes) -> Request:
     """Decode an ApiVersions request of an unsupported version. The body cannot be read, so it has defaults."""
     _, version = _KEY_AND_VERSION.unpack_from(frame, _LENGTH_BYTES)
+    header, offset = schema_set.decode_request_header(frame, _CLASSIC_HEADER_VERSION)
     # The header is taken to be flexible if the version is too new, but not if it is negative.
-    header_version = _FLEXIBLE_HEADER_VERSION if version >= _FIRST_FLEXIBLE_API_VERSIONS else _CLASSIC_HEADER_VERSION
-    header, offset = schema_set.decode_request_header(frame, header_version)
-    return Request(header, header_version, ApiVersionsRequest(), len(frame) - offset)
+    if version < _FIRST_FLEXIBLE_API_VERSIONS:
+        return Request(header, _CLASSIC_HEADER_VERSION, ApiVersionsRequest(), len(frame) - offset)
+    # The flexible header would reject a tag of a later header. A NoOpRecord is a tag section that accepts any tag.
+    _, tags_size = schema_set.decode_prefix(NoOpRecord, 0, frame, offset)
+    return Request(header, _FLEXIBLE_HEADER_VERSION, ApiVersionsRequest(), len(frame) - offset - tags_size)
 
 
 def describe_invalid_length(prefix: bytes, max_frame: int) -> str:

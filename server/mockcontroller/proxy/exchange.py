@@ -98,13 +98,13 @@ class BrokerExchange:
         request = context.request
         if context.unsupported_version and not self.context.unsupported_version:
             # A fault asks for UNSUPPORTED_VERSION. Only the broker knows the range that belongs in that response.
-            frame = self._encode_in_version(request, _FIRST_FLEXIBLE_API_VERSIONS)
+            frame = self.schema_set.encode_request(
+                request.body,
+                _FIRST_FLEXIBLE_API_VERSIONS,
+                correlation_id=request.correlation_id,
+                client_id=request.client_id,
+            )
             return frame[:_VERSION_START] + _UNSUPPORTED_VERSION_BYTES + frame[_VERSION_END:]
         if request is self.context.request:
             return self._request_frame
-        return self._encode_in_version(request, request.api_version)
-
-    def _encode_in_version(self, request: Request, version: int) -> bytes:
-        return self.schema_set.encode_request(
-            request.body, version, correlation_id=request.correlation_id, client_id=request.client_id
-        )
+        return self.schema_set.reencode_request(request)

@@ -49,7 +49,6 @@ from everyfault.report.monitor import Monitor
 from everyfault.report.results import Report, Result
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import unwrap_exception_group
-from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.error_fields import errors_of
 from kafkaproto.protocol.frames import Request
@@ -342,12 +341,9 @@ async def _find_follower_error(cluster: Cluster, received: ReceivedRequest) -> s
     follower = next((node for node in controllers if node.config.node_id != cluster.active_id), None)
     if follower is None or received.listener == "broker":
         return None
-    header = RequestHeader(
-        request_api_key=received.api_key, request_api_version=received.api_version, client_id=received.client_id
-    )
     host, _, _ = received.peer.rpartition(":")
     client = Client(received.peer, host, principal=received.principal)
-    request = Request(header, header_version=1, body=received.body)
+    request = Request(received.header, header_version=1, body=received.body)
     response = follower.controller.answer(RequestContext(request, client))
     reply = response if isinstance(response, Reply) else await response
     return next((ErrorCode(code).name for code in errors_of(reply.body) if code in _FOLLOWER_ERRORS), None)

@@ -143,9 +143,7 @@ class _EnvelopeReceiver(_Relay):
         if request.api_key == ApiKey.ENVELOPE:
             return await super().answer(context)
 
-        frame = self.schema_set.encode_request(
-            request.body, request.api_version, correlation_id=request.correlation_id, client_id=request.client_id
-        )
+        frame = self.schema_set.reencode_request(request)
         body = cast("EnvelopeRequest", copy.copy(self._envelope.request.body))
         body.request_data = frame[LENGTH_BYTES:]
         reply = await super().answer(replace(self._envelope, request=replace(self._envelope.request, body=body)))
