@@ -1,15 +1,19 @@
 """Compresses and decompresses the records of a batch, in the framings that Kafka reads.
 
-* gzip and zstd use their standard framing. Several members or frames may be concatenated.
+* gzip and zstd use their standard framing. Several members or frames may be concatenated, and zeros may follow gzip.
 * snappy uses the framing of xerial's Java library. Unframed data can also be read.
 * lz4 uses frames with independent blocks, because Kafka rejects linked blocks.
 
-Decompression accepts more than Kafka does: see ``compression_support``. It enforces an exact size limit, which also
-bounds its time and memory.
+Decompression does not accept exactly what Kafka does. ``compression_support`` finds the variants that only Kafka
+rejects. Kafka in turn stops reading after the last record, so it accepts other trailing bytes, and an lz4 frame whose
+content checksum or content size is invalid. cramjam rejects those, and has no option to ignore them.
+
+Decompression enforces an exact size limit, which also bounds its time and memory.
 """
 
 from __future__ import annotations
 
+import re
 import struct
 import zlib
 from collections.abc import Callable
@@ -35,6 +39,7 @@ LZ4_MAGIC = b"\x04\x22\x4d\x18"
 _GZIP_WBITS = 31
 """The value of ``wbits`` that selects the gzip framing and the largest window."""
 _FIRST_GZIP_CHUNK_BYTES = 64
+_GZIP_PADDING = re.compile(rb"\0++")
 _MIN_BUFFER_BYTES = 1024 * 1024
 _SPARE_BUFFERS: dict[int, bytearray] = {}
 """The buffer of the latest small batch, by its size. Allocating one takes longer than to decompress a small batch."""
@@ -106,6 +111,8 @@ def _decompress_gzip(data: bytes, limit: int) -> bytes:
                 parts.append(part)
                 position += len(chunk) - len(decompressor.unused_data)
                 chunk_size *= 2
+            if _GZIP_PADDING.fullmatch(data, position):
+                break
             chunk_size = _FIRST_GZIP_CHUNK_BYTES
     except zlib.error as error:
         raise ValueError(str(error)) from None

@@ -3,10 +3,10 @@
 import pytest
 
 import kafkaproto
-from kafkaproto.records import decode_batch
+from kafkaproto.records import BatchError, decode_batch
 from kafkaproto.records.segment import segment_name
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.support.codec.compression_samples import BATCHES, RECORDS
+from tests.support.codec.compression_samples import BATCHES, READ_ONLY_BY_KAFKA, RECORDS
 from tests.support.codec.traffic import build_produce_exchange
 
 ALL_BATCHES = [pytest.param(sample.data, id=name) for name, sample in BATCHES.items()]
@@ -38,6 +38,13 @@ def check_reported(capsys, reason):
 @pytest.mark.parametrize("data", ALL_BATCHES)
 def test_every_compression_option_is_decoded(data):
     assert [record.value for record in decode_batch(data, legacy=True)] == [RECORDS[0].value]
+
+
+@pytest.mark.parametrize("data", READ_ONLY_BY_KAFKA.values(), ids=READ_ONLY_BY_KAFKA)
+def test_damage_after_the_last_record_is_rejected_with_the_name_of_the_compression(data):
+    batch = decode_batch(data)
+    with pytest.raises(BatchError, match=f"invalid {batch.compression.name.lower()}: "):
+        batch.records()
 
 
 @pytest.mark.parametrize("data", READABLE)

@@ -134,6 +134,7 @@ def test_uncompressed_batch_with_create_times_is_encoded_as_by_kafka(kafka_sampl
 def test_compression_is_reported_as_unsupported_exactly_if_kafka_cannot_read_it(kafka_tools: GetKafkaTools) -> None:
     rng = random.Random(f"{SEED} framing")
     batches = [data for data, _ in compression_samples.BATCHES.values()]
+    batches += compression_samples.READ_ONLY_BY_KAFKA.values()
     batches += [compression_samples.draw_framing(rng) for _ in range(500 * ROUNDS)]
     results = run_java(kafka_tools(NEWEST), PROGRAM, (f"read {data.hex()}" for data in batches))
     unreadable = {data for data, result in zip(batches, results, strict=True) if result.startswith(REJECTED)}

@@ -8,6 +8,7 @@ from typing import NamedTuple
 from kafkaproto.records import Compression, Record, encode_batch
 from tests.support.codec.compression_frames import (
     CHECKSUMS,
+    CONTENT_CHECKSUM,
     CONTENT_SIZE,
     DICTIONARY_ID,
     EMPTY_LZ4_BLOCK,
@@ -145,6 +146,7 @@ def _build_zstd_samples():
 def _build_gzip_samples():
     return {
         "several members": Sample(gzip.compress(HEAD) + gzip.compress(b"") + gzip.compress(TAIL)),
+        "trailing zeros": Sample(gzip.compress(PLAIN) + bytes(20)),
         "file name": Sample(_GZIP_HEADER_WITH_NAME + gzip.compress(PLAIN)[_GZIP_HEADER_BYTES:]),
     }
 
@@ -181,3 +183,17 @@ def _build_format_1_batches():
 
 BATCHES = _build_format_2_batches() | _build_format_1_batches()
 """A whole batch for each option, by name."""
+
+READ_ONLY_BY_KAFKA = {
+    "gzip, trailing text": wrap(Compression.GZIP, gzip.compress(PLAIN) + b"\0\0text"),
+    "snappy, trailing bytes": wrap(Compression.SNAPPY, _SNAPPY + bytes(2)),
+    "lz4, trailing bytes": wrap(Compression.LZ4, build_lz4_frame(_WHOLE_BLOCK) + bytes(2)),
+    "lz4, invalid content checksum": wrap(
+        Compression.LZ4, build_lz4_frame(_WHOLE_BLOCK, flags=INDEPENDENT_BLOCKS | CONTENT_CHECKSUM, checksum=bytes(4))
+    ),
+    "lz4, invalid content size": wrap(
+        Compression.LZ4,
+        build_lz4_frame(_WHOLE_BLOCK, flags=INDEPENDENT_BLOCKS | CONTENT_SIZE, optional=struct.pack("<Q", 1)),
+    ),
+}
+"""The batches that Kafka reads and kafkaproto rejects, as docs/reference/limits.md lists them."""
