@@ -16,6 +16,7 @@ from uuid import UUID
 
 from kafkaproto.common.constants import ASSIGNMENT, METADATA_TOPIC, METADATA_TOPIC_ID, SUBSCRIPTION
 from kafkaproto.contents import messages
+from kafkaproto.contents.batch_errors import find_batch_error
 from kafkaproto.contents.batches import BatchReader, Screen
 from kafkaproto.errors import DecodeError, KafkaProtoError
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
@@ -58,10 +59,14 @@ def expand_nested(
     """Return the explanation with the content of its byte fields as nested rows, in each field's ``inside``.
 
     ``topics`` maps known topic ids to names. A response within an Envelope is expanded only if ``request`` is given.
+
+    An invalid record batch becomes the ``fault`` of an otherwise valid message, since its receiver would reject it.
+    Other invalid content gets only a note on its row.
     """
     topic_names = {METADATA_TOPIC_ID: METADATA_TOPIC, **(topics or {})}
     context = _Context(schemas, topic_names, request)
-    return replace(explanation, rows=_expand_rows(context, explanation.message, explanation.stream))
+    rows = _expand_rows(context, explanation.message, explanation.stream)
+    return replace(explanation, rows=rows, fault=explanation.fault or find_batch_error(explanation))
 
 
 def build_batch_reader(

@@ -183,7 +183,7 @@ def test_control_records_are_decoded() -> None:
 def test_truncated_last_batch_does_not_affect_earlier_batches() -> None:
     """A Fetch response may end with a partial batch."""
     batch = encode_batch([Record(b"hello")])
-    explanation = explain_produce(batch + batch[:40])
+    explanation = explain_fetch(batch + batch[:40])
     assert list_values(explanation, "value") == ["hello"]
     assert f"a batch of {len(batch)} bytes, but only 40 are left" in plain_text(explanation)
     assert explanation.fault is None

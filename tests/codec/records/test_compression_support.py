@@ -68,6 +68,6 @@ def test_explain_fails_on_a_batch_that_kafka_cannot_decompress(data, reason, cap
 
 
 @pytest.mark.parametrize(("data", "reason"), UNREADABLE)
-def test_explain_only_notes_an_unreadable_batch_in_a_valid_request(data, reason, capsys):
-    assert explain_produce_request(data) == 0
+def test_explain_fails_on_a_request_with_a_batch_that_kafka_cannot_decompress(data, reason, capsys):
+    assert explain_produce_request(data) == 1
     check_reported(capsys, reason)
