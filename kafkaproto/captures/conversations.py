@@ -11,7 +11,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from functools import partial
 
-from kafkaproto.captures.frames import Frame, FrameCutter
+from kafkaproto.captures.frames import Frame, FrameCutter, take_first_frame
 from kafkaproto.captures.preamble import Preamble
 from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.errors import KafkaProtoError
@@ -270,6 +270,21 @@ def is_request(schemas: SchemaSet, data: bytes, *, from_client: bool = False) ->
             return True
     # A line break or a tab alone is more likely the length of a compact string.
     return any(map(str.isprintable, _read_client_id(data) or ""))
+
+
+def is_exact_request(schemas: SchemaSet, data: bytes) -> bool:
+    """Return whether the bytes start with a whole, valid request that has no trailing bytes.
+
+    `is_request` also accepts a header alone, which a response can imitate: a small correlation id reads as a version of
+    Produce, the length of an array as a correlation id, and the first topic as a client id.
+    """
+    if not _has_known_head(schemas, data):
+        return False
+    try:
+        request = schemas_for(schemas, *peek(data)).decode_request(take_first_frame(data))
+    except KafkaProtoError:
+        return False
+    return not request.trailing
 
 
 def may_be_request(schemas: SchemaSet, data: bytes) -> bool:

@@ -27,6 +27,11 @@ class Frame(NamedTuple):
         return self.size - len(self.data)
 
 
+def take_first_frame(data: bytes) -> bytes:
+    """Return the bytes up to the end that the first length prefix states, or all of them if they end earlier."""
+    return data[: LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES])]
+
+
 class FrameCutter:
     """Splits the pieces of a stream into frames as they arrive.
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from kafkaproto.captures.conversations import Exchange, is_request, may_be_request
+from kafkaproto.captures.conversations import Exchange, is_exact_request, is_request, may_be_request
 from kafkaproto.captures.flows import MIN_RESPONSE_BYTES, RESPONSE_CORRELATION_ID
-from kafkaproto.captures.frames import Frame
+from kafkaproto.captures.frames import Frame, take_first_frame
 from kafkaproto.captures.proxy_protocol import SIGNATURES
 from kafkaproto.captures.response_detection import detect_responses, is_evident_response, is_plausible_response
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
@@ -23,8 +23,10 @@ def classify_block(schemas: SchemaSet, block: bytes, correlation_ids: set[bytes]
 
     framed = with_length(block)
     for candidate in (block, framed):
-        if is_request(schemas, candidate):
+        if is_exact_request(schemas, candidate):
             return candidate, True
+        if is_request(schemas, candidate):
+            return candidate, not is_evident_response(schemas, take_first_frame(candidate))
 
     # A correlation id passes for a length, but then the lengths rarely add up.
     if not _has_whole_frames(block) and is_evident_response(schemas, framed):

@@ -238,6 +238,14 @@ def build_connection(
     return packets
 
 
+def build_one_direction(frames, source, target, segment_size=1400):
+    """Return the IP packets in which the source sends the frames, without a handshake or any packet of the target."""
+    sender = _Peer(source, CLIENT_SEQUENCE)
+    receiver = _Peer(target, SERVER_SEQUENCE)
+    segments = [frame[start : start + segment_size] for frame in frames for start in range(0, len(frame), segment_size)]
+    return [sender.send(receiver, PSH | ACK, segment) for segment in segments]
+
+
 def interleave(*routes):
     """Alternate the packets of the routes, as in a capture of several interfaces."""
     return [packet for copies in zip(*routes, strict=True) for packet in copies]

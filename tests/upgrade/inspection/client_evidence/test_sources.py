@@ -17,6 +17,9 @@ from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.tools.runner import ToolError
 from kafkaupgrade import read_client_evidence
+from tests.support.captures.builders import build_one_direction, pcap
+from tests.support.captures.conversations import encode_response
+from tests.support.codec.traffic import build_produce_exchange
 from tests.support.upgrade.logs import RECORDED_CAPTURE, build_line, list_ids, list_unchecked_names, read
 
 LOG = build_line().encode()
@@ -207,6 +210,17 @@ def test_a_client_in_both_a_log_and_a_capture_has_one_row_if_its_host_is_the_sam
     log.write_text(build_line("meter", host=host))
 
     assert list_ids(read_client_evidence([log, RECORDED_CAPTURE], "4.4")) == ["meter"] * row_count
+
+
+def test_a_capture_of_only_responses_shows_no_client_and_is_not_checked(tmp_path):
+    """The response begins like a request of Produce version 1, with its topic as the client id."""
+    _, response, version = build_produce_exchange(b"")
+    frame = encode_response(response, version, correlation_id=1)
+    packets = build_one_direction([frame], source=Address("10.0.0.1", 9092), target=Address("10.0.0.7", 40000))
+
+    evidence = read(tmp_path, pcap(packets))
+
+    assert (list_ids(evidence), evidence.is_complete) == ([], False)
 
 
 def test_a_capture_with_tls_or_without_its_end_is_not_checked(tmp_path):
