@@ -15,6 +15,7 @@ from kafkaproto.captures.frames import Frame, FrameCutter, take_first_frame
 from kafkaproto.captures.preamble import Preamble
 from kafkaproto.captures.tcp_stream import Piece
 from kafkaproto.errors import KafkaProtoError
+from kafkaproto.explanation.newer_versions import MAX_VERSIONS_AHEAD, describe_newer_request
 from kafkaproto.layout.text import text_in
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek
@@ -29,9 +30,6 @@ _RESPONSE_HEAD = struct.Struct(">4xi")
 
 _IMPLAUSIBLE_NUMBER = 1000
 """A version or unknown API key this high indicates another protocol."""
-
-_MAX_VERSIONS_AHEAD = 5
-"""How far a newer client's version may exceed the known versions."""
 
 _MAX_REJECTED_FRAMES = 100
 """More unrecognized frames in a row indicate another protocol. The limit bounds the work for bytes such as zeros."""
@@ -212,6 +210,14 @@ def expects_response(schemas: SchemaSet, exchange: Exchange) -> bool:
     return getattr(request.body, "acks", None) != 0
 
 
+def describe_newer_exchange(schemas: SchemaSet, exchange: Exchange) -> str:
+    """Return why the definitions cannot check the exchange's request, or an empty string unless it is newer."""
+    if exchange.request is None or exchange.api_key is None:
+        return ""
+    definitions = schemas_for(schemas, exchange.api_key, exchange.version).definitions
+    return describe_newer_request(definitions, exchange.request.data)
+
+
 def describe_skipped(size: int) -> list[str]:
     """Return a list with the note on ``size`` skipped bytes, or an empty list if there are none."""
     if not size:
@@ -293,7 +299,7 @@ def may_be_request(schemas: SchemaSet, data: bytes) -> bool:
 
 
 def _has_known_head(schemas: SchemaSet, data: bytes) -> bool:
-    """Return whether the bytes start with the header of a known or removed API, in a plausible version."""
+    """Return whether the bytes start with the header of a known, removed or newer API, in a plausible version."""
     head = _parse_request_head(schemas, data)
     if head is None:
         return False
@@ -301,8 +307,8 @@ def _has_known_head(schemas: SchemaSet, data: bytes) -> bool:
     api_key, version, _ = head
     known_versions = api_versions(schemas, api_key)
     if not known_versions:
-        return is_removed(api_key, version)
-    return version <= known_versions.highest + _MAX_VERSIONS_AHEAD
+        return is_removed(api_key, version) or bool(describe_newer_request(schemas.definitions, data))
+    return version <= known_versions.highest + MAX_VERSIONS_AHEAD
 
 
 def _read_client_id(request: bytes) -> str | None:

@@ -6,14 +6,16 @@ An *exchange* is a request frame with its response frame. Either may be missing 
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from functools import lru_cache
 
-from kafkaproto.captures.conversations import Exchange, expects_response
+from kafkaproto.captures.conversations import Exchange, describe_newer_exchange, expects_response
 from kafkaproto.captures.frames import Frame
 from kafkaproto.captures.summary import Summarizer
 from kafkaproto.config.secrets import hide_in_form
 from kafkaproto.contents import expand_nested
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
+from kafkaproto.explanation.frames import explain_newer_response
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages import EnvelopeRequest, EnvelopeResponse
@@ -27,6 +29,8 @@ _MIN_REQUEST_HEADER_BYTES = 8
 """The size of the API key, version and correlation id."""
 _API_KEY_BYTES = 2
 
+_NOT_CHECKED = "not checked: newer than the definitions"
+
 
 @lru_cache(maxsize=1024)
 def api_name(schemas: SchemaSet, api_key: int) -> str:
@@ -38,9 +42,16 @@ def api_name(schemas: SchemaSet, api_key: int) -> str:
 
 
 class ExchangeFormatter:
-    """Formats exchanges. Pass them in order, because topic names are learned from earlier exchanges."""
+    """Formats exchanges. Pass them in order, because topic names are learned from earlier exchanges.
 
-    def __init__(self, schemas: SchemaSet, *, show_secrets: bool = False) -> None:
+    ``note`` is called once for each API version that a summary or JSON omits because it is newer than the definitions.
+    """
+
+    def __init__(
+        self, schemas: SchemaSet, *, show_secrets: bool = False, note: Callable[[str], None] = lambda _: None
+    ) -> None:
+        self._note = note
+        self._noted_reasons: set[str] = set()
         self._schemas = schemas
         self._show_secrets = show_secrets
         self._summarizer = Summarizer(schemas)
@@ -121,6 +132,8 @@ class ExchangeFormatter:
         version = exchange.answered_version
         if exchange.api_key is None or version is None:
             explanation = _explain_sasl_token(exchange.response)
+        elif reason := self._describe_newer_response(exchange):
+            explanation = explain_newer_response(exchange.response.data, reason)
         else:
             explanation = explain_response(self._schemas, exchange.response.data, exchange.api_key, version)
         return expand_nested(self._schemas, explanation, topics=self._summarizer.topics, request=request)
@@ -136,7 +149,7 @@ class ExchangeFormatter:
             schemas = schemas_for(self._schemas, exchange.api_key, exchange.version)
             return schemas.decode_request(frame.data).body
         except KafkaProtoError as error:
-            return f"broken: {error}"
+            return self._describe_failure(error, describe_newer_exchange(self._schemas, exchange))
 
     def _decode_response(self, exchange: Exchange) -> Message | str:
         """Return the body of the response, or a text to show instead."""
@@ -151,7 +164,21 @@ class ExchangeFormatter:
             schemas = schemas_for(self._schemas, api_key, version)
             return schemas.decode_response(frame.data, api_key, version).body
         except KafkaProtoError as error:
+            return self._describe_failure(error, self._describe_newer_response(exchange))
+
+    def _describe_newer_response(self, exchange: Exchange) -> str:
+        # A node rejects a newer version of ApiVersions in version 0, which can be checked.
+        if exchange.answered_version != exchange.version:
+            return ""
+        return describe_newer_exchange(self._schemas, exchange)
+
+    def _describe_failure(self, error: KafkaProtoError, newer_reason: str) -> str:
+        if not newer_reason:
             return f"broken: {error}"
+        if newer_reason not in self._noted_reasons:
+            self._noted_reasons.add(newer_reason)
+            self._note(newer_reason)
+        return _NOT_CHECKED
 
 
 def _wraps_request(envelope: EnvelopeRequest) -> bool:

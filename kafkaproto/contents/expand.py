@@ -19,8 +19,11 @@ from kafkaproto.contents import messages
 from kafkaproto.contents.batch_errors import find_batch_error
 from kafkaproto.contents.batches import BatchReader, Screen
 from kafkaproto.errors import DecodeError, KafkaProtoError
+from kafkaproto.explanation.frames import explain_newer_response
+from kafkaproto.explanation.newer_versions import describe_newer_request
 from kafkaproto.explanation.rows import Explanation, Kind, Row, Value, shift_rows
 from kafkaproto.explanation.streams import gather_rows, gather_until_error, iter_uncounted
+from kafkaproto.explanation.text import describe_fault
 from kafkaproto.protocol.frames import LENGTH_BYTES, detect_response_version, peek, with_length
 from kafkaproto.removed_versions import explain_request, explain_response
 from kafkaproto.sets import SchemaSet
@@ -217,13 +220,18 @@ class _RowExpander:
         request_data = self._find_request_value("request_data")
         if not isinstance(request_data, bytes):
             return _NO_CONTENT
+        request_frame = with_length(request_data)
         try:
-            api_key, request_version = peek(with_length(request_data))
+            api_key, request_version = peek(request_frame)
         except DecodeError:
             # This is a defect of the request, which has its own note.
             return _NO_CONTENT
         response_version = detect_response_version(frame, api_key, request_version)
-        return _strip_length_row(explain_response(self._context.schemas, frame, api_key, response_version))
+        schemas = self._context.schemas
+        newer_reason = describe_newer_request(schemas.definitions, request_frame)
+        if newer_reason and response_version == request_version:
+            return _strip_length_row(explain_newer_response(frame, newer_reason))
+        return _strip_length_row(explain_response(schemas, frame, api_key, response_version))
 
     def _find_struct_name(self, path: str) -> str:
         """Return the name of the struct at this path, which must enclose the current row."""
@@ -245,6 +253,8 @@ class _RowExpander:
 
 def _strip_length_row(frame: Explanation) -> _Content:
     """Return the rows of a frame without its length prefix. Raises ``DecodeError`` if the frame is invalid."""
+    if frame.not_checked:
+        return (), describe_fault(frame)
     if frame.fault is not None:
         raise frame.fault
     # The first row is the length prefix.

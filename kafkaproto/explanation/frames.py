@@ -10,12 +10,14 @@ import struct
 from collections.abc import Callable, Iterator, Mapping
 
 from kafkaproto.errors import DecodeError
+from kafkaproto.explanation.newer_versions import describe_newer_request
 from kafkaproto.explanation.outlines import Outline, get_outline
 from kafkaproto.explanation.reading import build_leftover_error, find_end, iter_rows
 from kafkaproto.explanation.rows import Explanation, Kind, Row
 from kafkaproto.explanation.streams import gather_rows
-from kafkaproto.messages import RequestHeader
+from kafkaproto.messages import RequestHeader, ResponseHeader
 from kafkaproto.protocol import frames
+from kafkaproto.schema.definitions import Definitions
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.schema.secrets import may_hold_secrets
 
@@ -48,7 +50,7 @@ def explain_message(schema: MessageSchema, version: int, data: bytes) -> Explana
 def explain_request(
     frame: bytes,
     request_of: Callable[[bytes], tuple[MessageSchema, int]],
-    definitions: Mapping[str, MessageSchema] | None = None,
+    definitions: Definitions,
 ) -> Explanation:
     """Explain the frame of a request.
 
@@ -59,8 +61,10 @@ def explain_request(
         # The frame's own length is ignored here, so that a partly captured frame can be shown.
         schema, version = request_of(frames.with_length(payload))
     except DecodeError as error:
+        if reason := describe_newer_request(definitions, frame):
+            return _explain_newer_frame("request frame", frame, get_outline(RequestHeader.schema(), 1), error, reason)
         return _explain_unknown_request(frame, error)
-    return _explain_frame(f"request frame of {schema.name}", frame, schema, version, definitions or {})
+    return _explain_frame(f"request frame of {schema.name}", frame, schema, version, definitions)
 
 
 def explain_response(
@@ -68,6 +72,31 @@ def explain_response(
 ) -> Explanation:
     """Explain the frame of a response. Raises ``UnsupportedVersionError`` if the response doesn't have this version."""
     return _explain_frame(f"response frame of {schema.name}", frame, schema, version, definitions or {})
+
+
+def explain_newer_response(frame: bytes, reason: str) -> Explanation:
+    """Explain the response to a request for which `describe_newer_request` has returned this reason."""
+    header_outline = get_outline(ResponseHeader.schema(), version=0)
+    header_end, header_error = find_end(header_outline, frame, frames.LENGTH_BYTES, part="header")
+    if header_error is not None:
+        return Explanation("response frame", frame, rows=(), fault=header_error, hidden_from=0)
+    error = DecodeError(reason, ("body", header_end))
+    return _explain_newer_frame("response frame", frame, header_outline, error, reason)
+
+
+def _explain_newer_frame(
+    subject: str, frame: bytes, header_outline: Outline, error: DecodeError, reason: str
+) -> Explanation:
+    """Explain the length, and the fields with which every later version of the header begins.
+
+    The other bytes are hidden, since a newer version may have a new secret.
+    """
+    length_row, length_error = _explain_length(frame)
+    assert length_row is not None
+    rows = (length_row, *iter_rows(header_outline, frame, frames.LENGTH_BYTES, part="header"))
+    # An incorrect length is an error in any version.
+    not_checked = reason if length_error is None else ""
+    return Explanation(subject, frame, rows, fault=length_error or error, hidden_from=0, not_checked=not_checked)
 
 
 def _explain_unknown_request(frame: bytes, header_error: DecodeError) -> Explanation:

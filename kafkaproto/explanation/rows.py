@@ -247,6 +247,7 @@ class _ExplanationFields:
     fault: DecodeError | None
     hidden_from: int | None = None
     message: str = ""
+    not_checked: str = ""
 
 
 class Explanation(_ExplanationFields):
@@ -259,6 +260,8 @@ class Explanation(_ExplanationFields):
     * ``hidden_from`` is the offset from which the rest is hidden, since its fields are unknown and may be secret. If it
       is ``None``, all of the rest may be shown.
     * ``message`` is the name of the message, if it is known.
+    * ``not_checked`` says why the bytes may be valid despite the ``fault``: they are newer than the definitions.
+      Otherwise it is empty.
 
     ``str()`` returns the view as text, with long values truncated; ``kafkaproto.explanation.text`` can show them in
     full. By default, views hide the ``hidden`` rows and the hidden part of the rest.
@@ -331,6 +334,8 @@ class Explanation(_ExplanationFields):
         yield "size", len(self.data)
         yield "rows", _build_json_array(self.stream, show_secrets, make_array)
         yield "fault", self._build_error_json()
+        if self.not_checked:
+            yield "notChecked", self.not_checked
         yield "rest", self._build_rest_json(show_secrets)
 
     def _build_error_json(self) -> dict[str, JsonValue] | None:

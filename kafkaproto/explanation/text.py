@@ -75,13 +75,21 @@ def _format_title(explanation: Explanation) -> str:
 
 
 def _render_ending(explanation: Explanation, *, full: bool, show_secrets: bool, width: int | None) -> Iterator[Line]:
-    error = explanation.fault
-    if error is not None:
-        subject = error.path or "the message"
+    if explanation.fault is not None:
         yield []
-        yield [Segment("fault", f"broken at offset {error.offset}: {subject}: {error.reason}")]
+        yield [Segment("note" if explanation.not_checked else "fault", describe_fault(explanation))]
 
     yield from _render_rest(explanation, full=full, show_secrets=show_secrets, width=width)
+
+
+def describe_fault(explanation: Explanation) -> str:
+    """Return where and why the bytes are invalid, or why they were not checked. Valid bytes give an empty string."""
+    error = explanation.fault
+    if error is None:
+        return ""
+    if explanation.not_checked:
+        return f"not checked: {explanation.not_checked}"
+    return f"broken at offset {error.offset}: {error.path or 'the message'}: {error.reason}"
 
 
 class _BlockBuilder:

@@ -12,6 +12,7 @@ from __future__ import annotations
 import argparse
 import shlex
 from collections.abc import Callable, Iterator, Sequence
+from functools import partial
 from itertools import chain
 
 from kafkaproto.captures.capture import Capture, CapturedConnection
@@ -74,8 +75,8 @@ a message without its frame:
 record batches without a message, or a log segment:
   kafkaproto explain --file 00000000000000000000.log
 
-Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 valid input, 1 invalid input (the
-last lines give the position and reason), 2 invalid arguments."""
+Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 valid input, 1 input that is
+invalid or newer than the definitions (the last lines give the reason), 2 invalid arguments."""
 
 _MAX_NOTES = 20
 """The number of notes that are kept while a capture is searched for its first requests."""
@@ -225,7 +226,7 @@ def _report_outcome(arguments: argparse.Namespace, explanations: Sequence[Explan
 
 def _show_capture(arguments: argparse.Namespace, schemas: SchemaSet, parts: Iterator[Capture]) -> int:
     """List the requests of a capture, or show one in full if it is the only one or ``--open`` selects it."""
-    formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
+    formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets, note=partial(print_error, TOOL))
     outdated = OutdatedClients(formatter)
     first_part = _merge_first_parts(parts)
     all_parts = _report_and_count_parts(chain([first_part], parts), outdated)

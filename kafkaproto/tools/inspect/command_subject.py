@@ -10,6 +10,7 @@ import re
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kafkaproto.explanation.newer_versions import SCHEMAS_ADVICE
 from kafkaproto.removed_versions import is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
@@ -139,4 +140,6 @@ def check_version(name: str, version: int, schemas: SchemaSet) -> None:
     """Raise ``UsageError`` for an unsupported version, before the user has to paste any input."""
     valid_versions = schemas.schema(name).valid_versions
     if version not in valid_versions:
-        raise UsageError(f"VERSION: {name} has the versions {valid_versions}, not {version}")
+        is_newer = bool(valid_versions) and version > valid_versions.highest
+        advice = f"; for a version that is newer than the definitions, {SCHEMAS_ADVICE}" if is_newer else ""
+        raise UsageError(f"VERSION: {name} has the versions {valid_versions}, not {version}{advice}")

@@ -136,7 +136,9 @@ class _TrafficPrinter:
 
     def __init__(self, arguments: argparse.Namespace, schemas: SchemaSet) -> None:
         self._is_json = arguments.format == "json"
-        self._formatter = ExchangeFormatter(schemas, show_secrets=arguments.show_secrets)
+        self._formatter = ExchangeFormatter(
+            schemas, show_secrets=arguments.show_secrets, note=partial(print_error, TOOL)
+        )
         self._outdated = OutdatedClients(self._formatter)
         self._start_time = time.time()
 

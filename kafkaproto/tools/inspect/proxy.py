@@ -22,7 +22,7 @@ from itertools import count
 import trio
 
 from kafkaproto.captures.capture import CapturedConnection
-from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped
+from kafkaproto.captures.conversations import Conversation, Exchange, describe_newer_exchange, describe_skipped
 from kafkaproto.captures.nodes import may_name_nodes, named_nodes
 from kafkaproto.captures.pcap_writer import CaptureWriter
 from kafkaproto.captures.tcp_stream import Piece
@@ -346,7 +346,8 @@ class _Relay:
             if nodes:
                 return schemas.encode_response(response.body, version, correlation_id=response.correlation_id)
         except (KafkaProtoError, OSError) as error:
-            self._note(f"cannot rewrite the addresses in a response: {error}")
+            reason = describe_newer_exchange(self._tap.schemas, exchange) or error
+            self._note(f"cannot rewrite the addresses in a response: {reason}")
         return frame
 
     def _record(self, data: bytes, *, by_client: bool) -> None:
