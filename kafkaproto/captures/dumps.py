@@ -3,7 +3,8 @@
 Row dumps (``xxd``, ``hexdump``, ``od``, ``tcpdump``, Wireshark, Netty) are recognized by their offsets. Other text is
 tried as a Node.js buffer, an Erlang binary, a list of numbers, an escaped string, hex with comments, and base64.
 
-Text is read whole, or rejected: a missing or misread byte would pass for a defect of the message.
+Text is read whole, or rejected: a missing or misread byte would pass for a defect of the message. Some text has two
+readings, so the result says which one was chosen.
 """
 
 from __future__ import annotations
@@ -13,6 +14,7 @@ import binascii
 import re
 from contextlib import suppress
 from itertools import islice
+from typing import NamedTuple
 
 from kafkaproto.captures.dump_errors import DUMP_ADVICE, DumpError, quote_entry
 from kafkaproto.captures.escapes import parse_escaped_string
@@ -48,32 +50,66 @@ _QUOTE_OR_ESCAPE = re.compile(r"[\"'\\]")
 _QUOTED_BYTE = re.compile(rf"([\"'])({PREFIXED_BYTE.pattern})\1")
 """A byte as Python prints the result of ``hex``."""
 _BASE64_LINES = re.compile(r"[\w+/=\r\n-]+")
+_EQUAL_WORDS = re.compile("|".join(rf"\w{{{digits}}}(?>\s++\w{{{digits}}})++" for digits in (4, 8, 16)))
+"""Groups of digits that may be the words of ``od -An``, after a shell has removed their layout."""
+
+BASE64_FORM = "base64"
 
 
-def read_dump(text: str) -> list[bytes]:
-    """Return the bytes of a dump, with one element for each packet or side of a connection that it shows.
+class Dump(NamedTuple):
+    """The bytes of a text, and how they were read."""
 
-    Raises ``DumpError`` if the text is not a valid dump.
-    """
-    blocks = read_row_dump(text)
+    blocks: list[bytes]
+    """The bytes of each packet or side of a connection that the text shows."""
+    form: str = ""
+    """The format, in words that follow "read as". It is empty for plain hex."""
+    other_reading: str = ""
+    """What else the text may mean, and how to have it read that way. It is empty if nothing else is likely."""
+
+
+def read_dump(text: str) -> Dump:
+    """Detect the format of the text, and read its bytes. Raises ``DumpError`` if the text is not a valid dump."""
+    # Web pages and chat programs keep the columns of a dump aligned with no-break spaces.
+    blocks = read_row_dump(text.replace("\N{NO-BREAK SPACE}", " "))
     if blocks is not None:
-        return blocks
+        return Dump(blocks, "a dump in rows that begin with offsets")
 
     text = text.strip()
     # The content of a string is data, even if it looks like a printed buffer.
     if not _ESCAPED_STRING_START.match(text):
         buffers = _BUFFER.findall(text)
         if buffers:
-            return [_read_buffer(hexadecimal, erlang, decimal) for hexadecimal, erlang, decimal in buffers]
+            blocks = [_read_buffer(hexadecimal, erlang, decimal) for hexadecimal, erlang, decimal in buffers]
+            return Dump(blocks, "a buffer that Node.js or Erlang has printed")
 
     without_comments = _strip_comments(text)
     if _is_escaped_string(without_comments):
-        return [parse_escaped_string(text)]
+        return _describe_string(parse_escaped_string(text))
     text = _QUOTED_BYTE.sub(r"\2", without_comments)
     data = read_bracketed_lists(text)
     if data is None:
         data = read_labelled_bytes(text)
-    return [_read_without_brackets(text) if data is None else data]
+    return _read_without_brackets(text) if data is None else _describe_list(text, data)
+
+
+def _describe_string(data: bytes) -> Dump:
+    """Describe the bytes of a string literal, which may be the result of an encoder such as ``hexlify``."""
+    other_reading = ""
+    with suppress(UnicodeDecodeError, DumpError):
+        content = _read_without_brackets(data.decode("ascii").strip())
+        if any(content.blocks):
+            inner_form = BASE64_FORM if content.form == BASE64_FORM else "hex"
+            other_reading = f"the string may hold {inner_form}; in that case, paste only its digits"
+    return Dump([data], "a string in which each character or escape stands for its own bytes", other_reading)
+
+
+def _describe_list(text: str, data: bytes) -> Dump:
+    if PREFIXED_BYTE.search(text):
+        return Dump([data], "a list of numbers, of which those with 0x are hex")
+    # A byte in hex has at most two digits, and up to 9 both readings agree.
+    may_be_hex = 9 < max(data, default=0) <= 99
+    advice = "the numbers may be hex, as from Rust's {:x?}; in that case, write 0x before each"
+    return Dump([data], "a list of decimal numbers", advice if may_be_hex else "")
 
 
 def _strip_comments(text: str) -> str:
@@ -117,7 +153,7 @@ _BASE64 = re.compile(rf"(?>[\w+/-]{{{_MIN_WRAPPED_LENGTH},}}+\s++|[\w+/-]++[\r\n
 """Base64 in lines, which a shell may have joined by spaces. Shorter words are more likely prose, or damaged hex."""
 
 
-def _read_without_brackets(text: str) -> bytes:
+def _read_without_brackets(text: str) -> Dump:
     """Read a list of numbers that lacks its brackets, or else hex or base64."""
     entries = text.strip("\"'")
     first_prefixed = PREFIXED_BYTE.search(entries)
@@ -126,13 +162,20 @@ def _read_without_brackets(text: str) -> bytes:
         has_later_prefix = first_prefixed.start() > 0 or PREFIXED_BYTE.search(entries, first_prefixed.end())
         is_mixed = _UNPREFIXED_ENTRY.search(entries) and (has_later_prefix or _ODD_DECIMAL.search(entries))
         if is_mixed:
-            return read_entries(entries)
+            return _describe_list(entries, read_entries(entries))
 
     # A single non-hex character is more likely a typo.
     looks_like_base64 = len(list(islice(_FOREIGN_CHARACTER.finditer(text), 2))) > 1 or "=" in text
     if looks_like_base64 and _BASE64.fullmatch(text):
-        return from_base64(text)
-    return _parse_hex(text)
+        return Dump([from_base64(text)], BASE64_FORM)
+    if looks_like_base64 and _BASE64.fullmatch(entries):
+        raise DumpError("the text in quotes is not hex; if it is base64, remove the quotes")
+
+    data = _parse_hex(text)
+    if "x" not in text and _EQUAL_WORDS.fullmatch(text):
+        advice = f"the groups may be words with swapped bytes, as from od -x; in that case, {DUMP_ADVICE}"
+        return Dump([data], "hex with the bytes in the order written, and not as the swapped words of od", advice)
+    return Dump([data])
 
 
 def from_hex(text: str) -> bytes:

@@ -42,6 +42,7 @@ from kafkaproto.tools.inspect.command_input import (
     parse_traffic,
     read_bytes,
     read_packets_or_blocks,
+    report_other_text_readings,
 )
 from kafkaproto.tools.inspect.command_subject import (
     add_subject,
@@ -217,9 +218,11 @@ def _iter_text_lines(arguments: argparse.Namespace, explanations: Sequence[Expla
 
 
 def _report_outcome(arguments: argparse.Namespace, explanations: Sequence[Explanation]) -> int:
-    """Report the number of hidden values, and return the exit code."""
+    """Report the number of hidden values and any other reading of invalid input, and return the exit code."""
     if not arguments.show_secrets:
         report_hidden(TOOL, sum(explanation.hidden for explanation in explanations))
+    if any(explanation.fault and not explanation.not_checked for explanation in explanations):
+        report_other_text_readings(arguments)
     has_error = any(explanation.fault is not None for explanation in explanations)
     return FAILURE if has_error else SUCCESS
 

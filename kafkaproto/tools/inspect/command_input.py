@@ -1,12 +1,16 @@
 """Reads the input of the ``kafkaproto`` command: bytes or JSON, from an argument, a file or stdin.
 
 The input's *form* is its encoding, as an option such as ``--hex`` or ``--raw`` selects it.
+
+Unless text is plain hex, stderr says how it was read. Its other likely reading is kept in ``arguments.other_readings``,
+which `report_other_text_readings` prints if the bytes then do not decode.
 """
 
 from __future__ import annotations
 
 import argparse
 import io
+import os
 import sys
 import zlib
 from collections.abc import Callable, Iterator, Sequence
@@ -16,12 +20,14 @@ from typing import IO, Any
 
 from kafkaproto.captures.capture import Capture, read_input, stream_capture
 from kafkaproto.captures.dump_errors import DumpError
-from kafkaproto.captures.dumps import from_base64, from_hex, read_dump
+from kafkaproto.captures.dumps import BASE64_FORM, Dump, from_base64, from_hex, read_dump
 from kafkaproto.captures.packets import payload_of
 from kafkaproto.captures.pcap_reader import Packet, is_capture, read_packets
 from kafkaproto.common.text_files import TextFileError, decode_text, parse_json, read_up_to
+from kafkaproto.common.wording import format_count
 from kafkaproto.layout.text import is_printable
 from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.runner import print_error
 
 TOOL = "kafkaproto"
 
@@ -49,10 +55,10 @@ _FORM_HELP = {
     "base64": "the input is base64, padded or not, URL-safe or not",
     "raw": "the input is the bytes themselves",
 }
-_TEXT_DECODERS: dict[str | None, Callable[[str], Sequence[bytes]]] = {
+_TEXT_DECODERS: dict[str | None, Callable[[str], Dump]] = {
     None: read_dump,
-    "hex": lambda text: [from_hex(text)],
-    "base64": lambda text: [from_base64(text)],
+    "hex": lambda text: Dump([from_hex(text)]),
+    "base64": lambda text: Dump([from_base64(text)], BASE64_FORM),
 }
 """The function that turns text into blocks of bytes, by input form. ``None`` detects the form."""
 
@@ -86,7 +92,7 @@ def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[byt
     if both sources or neither are given, and ``InputError`` for invalid input.
     """
     with _open_input(arguments.file, word, metavar="DATA", form=arguments.form) as (source, text_or_stream):
-        return _decode_blocks(source, text_or_stream, arguments.form)
+        return _decode_and_report(arguments, source, text_or_stream, arguments.form)
 
 
 def read_packets_or_blocks(
@@ -97,7 +103,7 @@ def read_packets_or_blocks(
         opened_input = _open_input(arguments.file, inline_data, metavar="DATA", form=arguments.form)
         source, text_or_stream = stack.enter_context(opened_input)
         if isinstance(text_or_stream, str) or not is_capture(text_or_stream.peek(_MAGIC_BYTES)):
-            return _decode_blocks(source, text_or_stream, arguments.form)
+            return _decode_and_report(arguments, source, text_or_stream, arguments.form)
         # The stream must stay open after this function returns, so the iterator takes it over.
         return _read_packets_and_close(text_or_stream, stack.pop_all())
 
@@ -122,14 +128,37 @@ def read_json(path: Path | None, word: str | None) -> object:
         return parse_json(decode_text(_read_whole(source, text_or_stream)))
 
 
-def _decode_blocks(source: str, text_or_stream: IO[bytes] | str, form: str | None) -> Sequence[bytes]:
-    """Return the blocks of bytes that inline text or a stream holds. ``source`` names the input in errors."""
+def report_other_text_readings(arguments: argparse.Namespace) -> None:
+    """Print what else the input's text may mean. Call this if its bytes do not decode."""
+    # On a terminal, the report must come after the output that it refers to.
+    sys.stdout.flush()
+    for reading in arguments.other_readings:
+        print_error(TOOL, reading)
+
+
+def _decode_and_report(
+    arguments: argparse.Namespace, source: str, text_or_stream: IO[bytes] | str, form: str | None
+) -> Sequence[bytes]:
+    """Return the blocks of bytes in the input, and say on stderr how its text was read."""
+    if isinstance(text_or_stream, str) and os.path.isfile(text_or_stream):  # noqa: PTH113 - Path raises for long text
+        arguments.other_readings.append(f"{source} is the name of a file; to read the file, use --file")
+
+    dump = _decode_dump(source, text_or_stream, form)
+    if dump.form:
+        print_error(TOOL, f"{source}: read as {dump.form}: {format_count(sum(map(len, dump.blocks)), 'byte')}")
+    if dump.other_reading:
+        arguments.other_readings.append(f"{source}: {dump.other_reading}")
+    return dump.blocks
+
+
+def _decode_dump(source: str, text_or_stream: IO[bytes] | str, form: str | None) -> Dump:
+    """Return the bytes that inline text or a stream holds. ``source`` names the input in errors."""
     if isinstance(text_or_stream, str):
         return _TEXT_DECODERS[form](text_or_stream)
 
     data = _read_whole(source, text_or_stream)
     if form == "raw":
-        return [data]
+        return Dump([data])
     compression = _UNSUPPORTED_COMPRESSIONS.get(data[:_MAGIC_BYTES])
     if compression is not None:
         raise InputError(f"{source}: compressed with {compression}; decompress it, or use gzip")
@@ -138,7 +167,7 @@ def _decode_blocks(source: str, text_or_stream: IO[bytes] | str, form: str | Non
         text = _decode_printable_text(data)
     except TextFileError as error:
         if form is None:
-            return [data]
+            return Dump([data])
         raise InputError(f"{source}: {error}; use --raw for binary input") from None
     return _TEXT_DECODERS[form](text)
 

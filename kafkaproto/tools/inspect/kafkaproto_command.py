@@ -22,7 +22,7 @@ from kafkaproto.tools.inspect.command_check_fork import add_check_fork
 from kafkaproto.tools.inspect.command_completion import add_completion
 from kafkaproto.tools.inspect.command_explain import add_explain
 from kafkaproto.tools.inspect.command_fixtures import add_fixtures
-from kafkaproto.tools.inspect.command_input import STDIN, TOOL, InputError, UsageError
+from kafkaproto.tools.inspect.command_input import STDIN, TOOL, InputError, UsageError, report_other_text_readings
 from kafkaproto.tools.inspect.command_messages import add_decode, add_encode
 from kafkaproto.tools.inspect.command_schemas import add_schemas, load_set
 from kafkaproto.tools.inspect.command_tap import add_tap
@@ -83,6 +83,7 @@ def main(argv: Sequence[str] | None = None) -> int:
         return USAGE
     except (InputError, KafkaProtoError) as error:
         print_error(TOOL, str(error))
+        report_other_text_readings(arguments)
         return _INVALID_INPUT
 
 
@@ -104,6 +105,7 @@ def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
     arguments, leftovers = parser.parse_known_args(argv)
     # ``explain`` repeats the command line in its suggestions.
     arguments.argv = argv
+    arguments.other_readings = []
 
     unknown_options = [argument for argument in leftovers if argument.startswith("-") and argument != STDIN]
     if unknown_options:

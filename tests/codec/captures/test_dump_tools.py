@@ -40,7 +40,7 @@ def make_dump(command, data):
 )
 def test_dump_of_bytes_in_hex_is_read(command):
     for message in MESSAGES:
-        assert read_dump(make_dump(command, message)) == [message]
+        assert read_dump(make_dump(command, message)).blocks == [message]
 
 
 @pytest.mark.parametrize(
@@ -75,7 +75,7 @@ def test_words_of_od_are_rejected_although_a_paste_has_lost_the_first_indent():
 
 @pytest.mark.parametrize("command", ["hexdump -C", "od -Ax -tx1", "od -v -t x1"])
 def test_repeated_first_row_is_read(command):
-    assert read_dump(make_dump(command, REPEATED_FIRST_ROW)) == [REPEATED_FIRST_ROW]
+    assert read_dump(make_dump(command, REPEATED_FIRST_ROW)).blocks == [REPEATED_FIRST_ROW]
 
 
 @pytest.mark.parametrize("command", ["hexdump", "od -x"])

@@ -24,7 +24,7 @@ FILE_DUMPS = [path for path in ALL_DUMPS if path not in PACKET_DUMPS]
 
 
 def read_payloads(path: Path):
-    return [payload_of(data) for data in read_dump(path.read_text("utf-8"))]
+    return [payload_of(data) for data in read_dump(path.read_text("utf-8")).blocks]
 
 
 @pytest.mark.parametrize("path", PACKET_DUMPS, ids=lambda path: path.stem)
@@ -72,7 +72,7 @@ def escape_as_python(data: bytes) -> str:
     ],
 )
 def test_hex_escapes_lists_and_base64_are_read(text: str) -> None:
-    assert read_dump(text) == [REQUEST]
+    assert read_dump(text).blocks == [REQUEST]
 
 
 @pytest.mark.parametrize(
@@ -86,13 +86,13 @@ def test_asterisk_repeats_the_previous_row(ending: str, fold_end_offset: int, tr
     dump = "00000000  00 00 00 2e 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n"
     dump += "00000010  00 00 00 00 00 00 00 00  00 00 00 00 00 00 00 00  |................|\n*\n"
     expected = b"\0\0\0\x2e".ljust(fold_end_offset, b"\0") + trailing_bytes
-    assert read_dump(dump + ending) == [expected]
+    assert read_dump(dump + ending).blocks == [expected]
 
 
 def test_text_column_is_ignored_even_if_it_looks_like_hex() -> None:
     """The dump is that of ``xxd -c 8 -g 1``."""
     dump = "00000000: 61 62 63 64 65 66 30 31  abcdef01\n00000008: 32 33                    23\n"
-    assert read_dump(dump) == [b"abcdef0123"]
+    assert read_dump(dump).blocks == [b"abcdef0123"]
 
 
 @pytest.mark.parametrize(

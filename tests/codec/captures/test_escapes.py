@@ -28,7 +28,7 @@ pytestmark = pytest.mark.debian
     ],
 )
 def test_escape_is_read(text: str, expected: str) -> None:
-    assert read_dump(text) == [bytes.fromhex(expected)]
+    assert read_dump(text).blocks == [bytes.fromhex(expected)]
 
 
 @pytest.mark.parametrize(

@@ -66,25 +66,25 @@ def test_command_decodes_a_list_of_decimal_and_hex_numbers(capsys):
     ],
 )
 def test_every_entry_is_read(text):
-    assert read_dump(text) == [BODY]
+    assert read_dump(text).blocks == [BODY]
 
 
 def test_hex_may_be_wrapped_within_a_byte():
     digits = BODY.hex() * 4
-    assert read_dump(f"{digits[:17]}\n{digits[17:34]}\n{digits[34:]}") == [BODY * 4]
+    assert read_dump(f"{digits[:17]}\n{digits[17:34]}\n{digits[34:]}").blocks == [BODY * 4]
 
 
 @pytest.mark.parametrize("text", [" 00002706", " 0000001800000007"])
 def test_single_group_of_hex_may_follow_a_space(text):
-    assert read_dump(text) == [bytes.fromhex(text)]
+    assert read_dump(text).blocks == [bytes.fromhex(text)]
 
 
 def test_bytes_literal_may_have_digits_after_its_only_escape():
-    assert read_dump(r"b'\x0312'") == [b"\x0312"]
+    assert read_dump(r"b'\x0312'").blocks == [b"\x0312"]
 
 
 def test_unquoted_string_keeps_its_quotes_and_spaces():
-    assert read_dump(r"\x00'\x01' \x02\x03") == [b"\0'\1' \2\3"]
+    assert read_dump(r"\x00'\x01' \x02\x03").blocks == [b"\0'\1' \2\3"]
 
 
 @pytest.mark.parametrize(
@@ -180,7 +180,7 @@ def test_error_quotes_only_the_start_of_a_long_entry():
 def test_list_of_decimals_takes_memory_like_its_text(separator):
     data = bytes(range(256)) * 200
     text = f"[{separator.join(map(str, data))}]"
-    assert read_dump(text) == [data]
+    assert read_dump(text).blocks == [data]
     assert measure_peak_memory(lambda: read_dump(text)) < 4 * len(text)
 
 

@@ -28,12 +28,12 @@ FAILURE_EXIT_CODE = 1
 
 @pytest.mark.parametrize("paste", PASTES)
 def test_paste_is_read_with_either_line_ending(paste):
-    assert read_dump(paste) == read_dump(paste.replace("\n", "\r")) == [REQUEST]
+    assert read_dump(paste).blocks == read_dump(paste.replace("\n", "\r")).blocks == [REQUEST]
 
 
 def test_comment_markers_inside_base64_or_a_literal_are_data():
-    assert read_dump("////\n//8=") == [b"\xff" * 5]
-    assert read_dump(r"b'\x00 # <<1>>'") == [b"\0 # <<1>>"]
+    assert read_dump("////\n//8=").blocks == [b"\xff" * 5]
+    assert read_dump(r"b'\x00 # <<1>>'").blocks == [b"\0 # <<1>>"]
 
 
 @pytest.mark.parametrize("paste", ["<Buffer 00 00 ... 20 more bytes>", "<<0,0,...>>"])
