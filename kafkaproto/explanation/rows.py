@@ -333,15 +333,10 @@ class Explanation(_ExplanationFields):
         yield "subject", self.subject
         yield "size", len(self.data)
         yield "rows", _build_json_array(self.stream, show_secrets, make_array)
-        yield "fault", self._build_error_json()
+        yield "fault", build_error_json(self.fault)
         if self.not_checked:
             yield "notChecked", self.not_checked
         yield "rest", self._build_rest_json(show_secrets)
-
-    def _build_error_json(self) -> dict[str, JsonValue] | None:
-        if self.fault is None:
-            return None
-        return {"path": self.fault.path, "offset": self.fault.offset, "reason": self.fault.reason}
 
     def _build_rest_json(self, show_secrets: bool) -> dict[str, JsonValue] | None:
         rest = self.rest
@@ -354,6 +349,13 @@ class Explanation(_ExplanationFields):
         from kafkaproto.explanation.text import plain_text
 
         return plain_text(self)
+
+
+def build_error_json(error: DecodeError | None) -> dict[str, JsonValue] | None:
+    """Return the JSON form of an explanation's ``fault``."""
+    if error is None:
+        return None
+    return {"path": error.path, "offset": error.offset, "reason": error.reason}
 
 
 def float_text(value: float) -> str:

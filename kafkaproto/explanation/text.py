@@ -122,7 +122,7 @@ class _BlockBuilder:
             key = (row.raw, row.head, row.name, depth, row.type, row.value, row.note, row.hidden)
             index = cell_indexes.get(key)
             if index is None:
-                index = block.add_cells(self._format(row, depth))
+                index = block.add_cells(format_cells(row, depth, full=self._full, show_secrets=self._show_secrets))
                 # A key keeps the row's bytes in memory.
                 if len(row.raw) <= RAW_SHOWN:
                     cell_indexes[key] = index
@@ -132,18 +132,20 @@ class _BlockBuilder:
             if row.inside:
                 yield from self._add_rows(row.inside, depth + 1)
 
-    def _format(self, row: Row, depth: int) -> Cells:
-        if row.hidden and not self._show_secrets:
-            raw = f"{row.raw[: row.head].hex(' ')}|{HIDDEN}"
-            value = HIDDEN
-        else:
-            raw = _format_raw_bytes(row, full=self._full)
-            value = _format_row_value(row, full=self._full)
 
-        length = str(len(row.raw)) if row.raw else ""
-        gap = GAP if value else ""
-        note = f"{gap}({row.note})" if row.note else ""
-        return length, raw, _INDENT * depth + row.name, row.type, value, note
+def format_cells(row: Row, depth: int, *, full: bool, show_secrets: bool) -> Cells:
+    """Return the text of a row in each column after its offset."""
+    if row.hidden and not show_secrets:
+        raw = f"{row.raw[: row.head].hex(' ')}|{HIDDEN}"
+        value = HIDDEN
+    else:
+        raw = _format_raw_bytes(row, full=full)
+        value = _format_row_value(row, full=full)
+
+    length = str(len(row.raw)) if row.raw else ""
+    gap = GAP if value else ""
+    note = f"{gap}({row.note})" if row.note else ""
+    return length, raw, _INDENT * depth + row.name, row.type, value, note
 
 
 def _format_raw_bytes(row: Row, *, full: bool) -> str:

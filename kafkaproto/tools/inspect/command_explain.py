@@ -52,6 +52,7 @@ from kafkaproto.tools.inspect.command_subject import (
     read_subject,
     select_schemas,
 )
+from kafkaproto.tools.inspect.explain_comparison import add_compare, run_comparison
 from kafkaproto.tools.inspect.json_stream import Members, print_json
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.inspect.stored_input import (
@@ -75,9 +76,12 @@ a message without its frame:
   kafkaproto explain UnregisterControllerRequest 0 "00 00 27 06 00"
 record batches without a message, or a log segment:
   kafkaproto explain --file 00000000000000000000.log
+the first field in which your codec's bytes differ from a test vector's:
+  kafkaproto explain UnregisterControllerRequest 0 0627000000 --compare 0000270600
 
 Secrets are [hidden], with their bytes: see --show-secrets. Exit code: 0 valid input, 1 input that is
-invalid or newer than the definitions (the last lines give the reason), 2 invalid arguments."""
+invalid or newer than the definitions (the last lines give the reason), 2 invalid arguments. With --compare,
+0 means equal bytes, and 1 different ones."""
 
 _MAX_NOTES = 20
 """The number of notes that are kept while a capture is searched for its first requests."""
@@ -93,6 +97,7 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
     add_input(parser)
     parser.add_argument("--records", action="store_true", help="the input is record batches, however damaged")
     parser.add_argument("--open", type=int, metavar="N", help="show request N of a capture in full, with its response")
+    add_compare(parser)
     parser.add_argument("--full", action="store_true", help="do not truncate long values")
     add_format(parser, json_is="the rows with full values, or an object per line for a capture")
     add_show_secrets(parser)
@@ -100,9 +105,13 @@ def add_explain(parser: argparse.ArgumentParser) -> None:
 
 
 def _explain(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
-    inline_data = join_data(arguments.positionals)
     if arguments.records:
         _check_records_option(arguments, schemas)
+    if arguments.compare is not None:
+        return run_comparison(arguments, schemas)
+
+    inline_data = join_data(arguments.positionals)
+    if arguments.records:
         return _show_explanation(arguments, explain_batches(schemas, read_bytes(arguments, inline_data)))
 
     if arguments.open is None and (arguments.request_frame or arguments.response_frame):

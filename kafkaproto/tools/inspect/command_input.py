@@ -95,6 +95,13 @@ def read_blocks(arguments: argparse.Namespace, word: str | None) -> Sequence[byt
         return _decode_and_report(arguments, source, text_or_stream, arguments.form)
 
 
+def read_option_bytes(arguments: argparse.Namespace, option: str, value: str) -> bytes:
+    """Return the bytes in an option's value, which is a dump, or ``-`` for stdin. Raises ``InputError``."""
+    with _open_input(None, value, metavar=option) as (source, text_or_stream):
+        blocks = _decode_and_report(arguments, source, text_or_stream, form=None, file_advice=f"{option} - < FILE")
+    return b"".join(map(payload_of, blocks))
+
+
 def read_packets_or_blocks(
     arguments: argparse.Namespace, inline_data: str | None
 ) -> Iterator[Packet] | Sequence[bytes]:
@@ -137,11 +144,16 @@ def report_other_text_readings(arguments: argparse.Namespace) -> None:
 
 
 def _decode_and_report(
-    arguments: argparse.Namespace, source: str, text_or_stream: IO[bytes] | str, form: str | None
+    arguments: argparse.Namespace,
+    source: str,
+    text_or_stream: IO[bytes] | str,
+    form: str | None,
+    *,
+    file_advice: str = "--file",
 ) -> Sequence[bytes]:
     """Return the blocks of bytes in the input, and say on stderr how its text was read."""
     if isinstance(text_or_stream, str) and os.path.isfile(text_or_stream):  # noqa: PTH113 - Path raises for long text
-        arguments.other_readings.append(f"{source} is the name of a file; to read the file, use --file")
+        arguments.other_readings.append(f"{source} is the name of a file; to read the file, use {file_advice}")
 
     dump = _decode_dump(source, text_or_stream, form)
     if dump.form:
