@@ -70,7 +70,7 @@ class Exchange:
         """The client id in the request header, or ``None`` if there is no header or the id is not text."""
         if self.request is None or self.api_key is None:
             return None
-        return _read_client_id(self.request.data)
+        return read_client_id(self.request.data)
 
 
 class Conversation:
@@ -275,7 +275,7 @@ def is_request(schemas: SchemaSet, data: bytes, *, from_client: bool = False) ->
         if not request.trailing or may_have_trailing_bytes:
             return True
     # A line break or a tab alone is more likely the length of a compact string.
-    return any(map(str.isprintable, _read_client_id(data) or ""))
+    return any(map(str.isprintable, read_client_id(data) or ""))
 
 
 def is_exact_request(schemas: SchemaSet, data: bytes) -> bool:
@@ -295,7 +295,7 @@ def is_exact_request(schemas: SchemaSet, data: bytes) -> bool:
 
 def may_be_request(schemas: SchemaSet, data: bytes) -> bool:
     """Return whether the bytes start with a request header. The body may be invalid."""
-    return _has_known_head(schemas, data) and _read_client_id(data) is not None
+    return _has_known_head(schemas, data) and read_client_id(data) is not None
 
 
 def _has_known_head(schemas: SchemaSet, data: bytes) -> bool:
@@ -311,7 +311,7 @@ def _has_known_head(schemas: SchemaSet, data: bytes) -> bool:
     return version <= known_versions.highest + MAX_VERSIONS_AHEAD
 
 
-def _read_client_id(request: bytes) -> str | None:
+def read_client_id(request: bytes) -> str | None:
     """Return the captured part of a request's client id, or ``None`` if it is not text."""
     _, _, _, _, client_id_size = _REQUEST_HEAD.unpack_from(request)
     start = _REQUEST_HEAD.size

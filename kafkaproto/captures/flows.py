@@ -9,7 +9,14 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 
-from kafkaproto.captures.conversations import Conversation, Exchange, describe_skipped, is_exact_request, is_request
+from kafkaproto.captures.conversations import (
+    Conversation,
+    Exchange,
+    describe_skipped,
+    is_exact_request,
+    is_request,
+    read_client_id,
+)
 from kafkaproto.captures.frames import Frame, take_first_frame
 from kafkaproto.captures.packet_counts import Outcome
 from kafkaproto.captures.preamble import TLS
@@ -222,21 +229,26 @@ class Flow:
             self.conversation = Conversation(self._schemas, from_begin=has_handshake)
 
     def _find_request_sender(self) -> Address | None:
-        """Return the sender of a segment that starts with a request. An exact request outweighs a header alone."""
-        header_senders = []
+        """Return the sender of a segment that starts with a request.
+
+        Only an exact request with a client id is proof. A response can imitate a header, and one that is mostly zeros
+        can imitate a whole request without a client id.
+        """
+        candidates = []
         for address, stream in self.connection.streams.items():
             for _, segment in stream.parts:
                 if segment.size and is_request(self._schemas, segment.data):
-                    if is_exact_request(self._schemas, segment.data):
+                    if read_client_id(segment.data) and is_exact_request(self._schemas, segment.data):
                         return address
-                    header_senders.append((address, segment.data))
-        return next((address for address, data in header_senders if not self._is_response(address, data)), None)
+                    candidates.append((address, segment.data))
+        return next((address for address, data in candidates if not self._is_response(address, data)), None)
 
     def _is_response(self, sender: Address, data: bytes) -> bool:
         """Return whether bytes that start like a request are more likely a response."""
-        if LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES]) <= len(data):
+        is_whole = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES]) <= len(data)
+        if is_whole and read_client_id(data):
             return is_evident_response(self._schemas, take_first_frame(data))
-        # Part of a frame cannot be decoded. Clients get their ports from a range above those of most listeners.
+        # The bytes cannot decide. Clients get their ports from a range above those of most listeners.
         _, receiver = self._pair_with_peer(sender)
         return sender.port < receiver.port
 

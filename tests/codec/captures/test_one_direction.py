@@ -5,7 +5,8 @@ from __future__ import annotations
 import pytest
 
 from kafkaproto.captures.capture import read_capture, read_input
-from kafkaproto.messages import ProduceResponse
+from kafkaproto.captures.conversations import is_exact_request
+from kafkaproto.messages import ProduceResponse, SaslAuthenticateResponse
 from kafkaproto.messages.produce_response import PartitionProduceResponse, TopicProduceResponse
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
@@ -37,6 +38,12 @@ def test_pasted_produce_response_is_a_response() -> None:
         frame = encode_response(RESPONSE, VERSION, correlation_id)
         for block in (frame, frame[LENGTH_BYTES:]):
             assert list_frame_pairs(read_input(BUNDLED, [block])) == [(None, frame)]
+
+
+def test_response_that_is_also_a_valid_request_without_a_client_id_is_a_response() -> None:
+    frame = encode_response(SaslAuthenticateResponse(), version=1, correlation_id=2)
+    assert is_exact_request(BUNDLED, frame)
+    assert read_pairs([frame], BROKER, CLIENT) == [(None, frame)]
 
 
 def test_response_in_several_packets_is_not_a_request() -> None:
