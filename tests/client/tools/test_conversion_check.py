@@ -21,6 +21,9 @@ either_bootstrap = pytest.mark.parametrize("through", ["--bootstrap-controller",
 def running_quorum(**options):
     defaults = {"nodes": "1=4.4,2=4.4,3=4.4", "quorum": "static", "metadata_version": "4.1"}
     with running_cluster(broker_listen="127.0.0.1:0", **defaults | options) as mock:
+        if mock.real_nodes and not options:
+            # Kafka rejects the level until each voter has reported to the leader.
+            mock.wait_for(lambda: upgrade(mock, f"{FEATURE} --dry-run").code == 0)
         yield mock
 
 
