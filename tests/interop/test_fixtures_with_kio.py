@@ -15,7 +15,7 @@ from kio.serial.errors import BufferUnderflow, OutOfBoundValue, SerialError, Une
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.support.paths import ROOT
-from tests.support.recordings.fixture_files import has_label, list_vectors, name_vector, read_documents
+from tests.support.recordings.fixture_files import list_vectors, name_vector, read_documents
 
 LOADERS = {"request": index.load_request_schema, "response": index.load_response_schema}
 KIO_ERRORS = (SerialError, KeyError, ValueError, OverflowError)
@@ -83,11 +83,11 @@ def classify_invalid(name, kio_class, vector):
 
 
 def count_outcomes(documents, message_type, *, labelled):
-    """Classify the populated vectors that have no label, or only ``mayLose``."""
+    """Classify the populated vectors without arbitrary values. ``labelled`` selects those with ``mayLose``."""
     return Counter(
         classify_valid(name, kio_class, vector)
         for name, kio_class, vector in iter_known_vectors(documents, "valid", message_type)
-        if vector["category"] != "defaults" and "arbitraryFields" not in vector and has_label(vector) == labelled
+        if vector["category"] != "defaults" and "arbitraryFields" not in vector and ("mayLose" in vector) == labelled
     )
 
 

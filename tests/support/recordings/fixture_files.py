@@ -4,6 +4,7 @@ import json
 
 from kafkaproto.fixtures.files import KEY_94
 
+LABELS = ("arbitraryFields", "interBrokerFields", "nullDiffersFromEmpty", "mayLose", "largeAllocation")
 JSON_TYPES = {
     **dict.fromkeys(["int8", "int16", "uint16", "int32", "uint32"], (int,)),
     **dict.fromkeys(["int64", "uuid", "string", "bytes", "records"], (str,)),
@@ -41,7 +42,7 @@ def find_valid_vector(document, name, version):
 
 
 def has_label(vector):
-    return any(key in vector for key in ("arbitraryFields", "mayLose", "largeAllocation"))
+    return any(key in vector for key in LABELS)
 
 
 def check_field_types(document):
