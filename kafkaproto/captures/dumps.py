@@ -99,7 +99,7 @@ def _describe_string(data: bytes) -> Dump:
         content = _read_without_brackets(data.decode("ascii").strip())
         if any(content.blocks):
             inner_form = BASE64_FORM if content.form == BASE64_FORM else "hex"
-            other_reading = f"the string may hold {inner_form}; in that case, paste only its digits"
+            other_reading = f"the string may hold {inner_form}; in that case, paste only the text between its quotes"
     return Dump([data], "a string in which each character or escape stands for its own bytes", other_reading)
 
 
@@ -174,7 +174,7 @@ def _read_without_brackets(text: str) -> Dump:
     data = _parse_hex(text)
     if "x" not in text and _EQUAL_WORDS.fullmatch(text):
         advice = f"the groups may be words with swapped bytes, as from od -x; in that case, {DUMP_ADVICE}"
-        return Dump([data], "hex with the bytes in the order written, and not as the swapped words of od", advice)
+        return Dump([data], "hex, with the bytes in the order written", advice)
     return Dump([data])
 
 

@@ -21,7 +21,7 @@ from kafkaproto.captures.frames import Frame, take_first_frame
 from kafkaproto.captures.packet_counts import Outcome
 from kafkaproto.captures.preamble import TLS
 from kafkaproto.captures.proxy_protocol import SIGNATURES
-from kafkaproto.captures.response_detection import is_evident_response
+from kafkaproto.captures.response_detection import is_disguised_response
 from kafkaproto.captures.tcp_reassembly import Connection
 from kafkaproto.captures.tcp_stream import Stream
 from kafkaproto.protocol.addresses import Address
@@ -247,7 +247,7 @@ class Flow:
         """Return whether bytes that start like a request are more likely a response."""
         is_whole = LENGTH_BYTES + int.from_bytes(data[:LENGTH_BYTES]) <= len(data)
         if is_whole and read_client_id(data):
-            return is_evident_response(self._schemas, take_first_frame(data))
+            return is_disguised_response(self._schemas, take_first_frame(data))
         # The bytes cannot decide. Clients get their ports from a range above those of most listeners.
         _, receiver = self._pair_with_peer(sender)
         return sender.port < receiver.port

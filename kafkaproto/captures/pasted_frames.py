@@ -8,7 +8,12 @@ from kafkaproto.captures.conversations import Exchange, is_exact_request, is_req
 from kafkaproto.captures.flows import MIN_RESPONSE_BYTES, RESPONSE_CORRELATION_ID
 from kafkaproto.captures.frames import Frame, take_first_frame
 from kafkaproto.captures.proxy_protocol import SIGNATURES
-from kafkaproto.captures.response_detection import detect_responses, is_evident_response, is_plausible_response
+from kafkaproto.captures.response_detection import (
+    detect_responses,
+    is_disguised_response,
+    is_evident_response,
+    is_plausible_response,
+)
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
 from kafkaproto.sets import SchemaSet
 
@@ -26,7 +31,7 @@ def classify_block(schemas: SchemaSet, block: bytes, correlation_ids: set[bytes]
         if is_exact_request(schemas, candidate):
             return candidate, True
         if is_request(schemas, candidate):
-            return candidate, not is_evident_response(schemas, take_first_frame(candidate))
+            return candidate, not is_disguised_response(schemas, take_first_frame(candidate))
 
     # A correlation id passes for a length, but then the lengths rarely add up.
     if not _has_whole_frames(block) and is_evident_response(schemas, framed):

@@ -11,6 +11,8 @@ from typing import NamedTuple
 
 from kafkaproto.errors import KafkaProtoError
 from kafkaproto.messages.base import Message, Struct
+from kafkaproto.protocol.api_keys import ApiKey
+from kafkaproto.protocol.frames import peek
 from kafkaproto.removed_versions import api_versions, removed_schemas, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
@@ -66,6 +68,15 @@ def is_evident_response(schemas: SchemaSet, frame: bytes) -> bool:
         if any(map(_is_text_or_array, values)) and _has_plausible_values(response):
             return True
     return False
+
+
+def is_disguised_response(schemas: SchemaSet, frame: bytes) -> bool:
+    """Return whether a frame that begins like a request with a client id is a response.
+
+    A correlation id below 65,536 reads as API key 0. With any other key, it is the request that matches by chance.
+    """
+    api_key, _ = peek(frame)
+    return api_key == ApiKey.PRODUCE and is_evident_response(schemas, frame)
 
 
 def _is_text_or_array(value: object) -> bool:

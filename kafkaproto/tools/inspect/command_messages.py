@@ -12,13 +12,14 @@ from typing import NamedTuple
 from kafkaproto.config.secrets import HIDDEN, count_hidden, hide_in_form
 from kafkaproto.contents.messages import INT16_BYTES
 from kafkaproto.errors import DecodeError
+from kafkaproto.explanation.newer_versions import describe_newer_request
 from kafkaproto.jsonform import JsonValue
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.frames import Request, Response, check_length, peek
 from kafkaproto.removed_versions import LABEL, is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.command_input import TOOL, UsageError, add_input, read_bytes, read_json
+from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError, add_input, read_bytes, read_json
 from kafkaproto.tools.inspect.command_subject import add_subject, join_data, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.inspect.stored_input import retry_with_prefix
@@ -125,8 +126,10 @@ def _read_frame(arguments: argparse.Namespace, schemas: SchemaSet) -> _DecodedFr
         data = read_bytes(arguments, inline_data)
         check_length(data)
         api_key, version = peek(data)
-        request = schemas_for(schemas, api_key, version).decode_request(data)
-        return _DecodedFrame(request, api_key, version)
+        schemas = schemas_for(schemas, api_key, version)
+        if reason := describe_newer_request(schemas.definitions, data):
+            raise InputError(reason)
+        return _DecodedFrame(schemas.decode_request(data), api_key, version)
 
     api_key, version = read_response(arguments, schemas)
     data = read_bytes(arguments, inline_data)

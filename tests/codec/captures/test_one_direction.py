@@ -10,6 +10,7 @@ from kafkaproto.messages import ProduceResponse, SaslAuthenticateResponse
 from kafkaproto.messages.produce_response import PartitionProduceResponse, TopicProduceResponse
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.frames import LENGTH_BYTES, with_length
+from kafkaproto.schema.model import MessageKind
 from tests.support.captures.builders import build_one_direction, number_packets
 from tests.support.captures.conversations import BUNDLED, encode_request, encode_response, list_frame_pairs
 from tests.support.codec.traffic import build_batch, build_produce_exchange
@@ -57,6 +58,19 @@ def test_response_in_several_packets_is_not_a_request() -> None:
 def test_request_is_recognized_on_any_port(broker: Address, trailing_bytes: bytes) -> None:
     frame = with_length(encode_request(REQUEST, VERSION, correlation_id=1)[LENGTH_BYTES:] + trailing_bytes)
     assert read_pairs([frame], CLIENT, broker) == [(frame, None)]
+
+
+@pytest.mark.parametrize("client_id", ["rdkafka", "adminclient-1"])
+@pytest.mark.parametrize(("versions_ahead", "trailing_bytes"), [(1, b""), (0, b"\0")], ids=["newer", "trailing"])
+def test_request_of_each_api_with_a_client_id_is_a_request(client_id, versions_ahead, trailing_bytes) -> None:
+    for schema in BUNDLED.definitions.values():
+        if schema.kind is not MessageKind.REQUEST or not schema.valid_versions:
+            continue
+        version = schema.valid_versions.highest
+        valid = BUNDLED.encode_request(BUNDLED.message(schema.name)(), version, correlation_id=1, client_id=client_id)
+        frame = with_length(valid[4:6] + (version + versions_ahead).to_bytes(2) + valid[8:] + trailing_bytes)
+        assert read_pairs([frame], CLIENT, BROKER) == [(frame, None)], schema.name
+        assert list_frame_pairs(read_input(BUNDLED, [frame])) == [(frame, None)], schema.name
 
 
 def test_request_in_several_packets_is_recognized() -> None:
