@@ -298,7 +298,14 @@ class SchemaSet(MessageCodec):
         schema = _require_kind(message, MessageKind.REQUEST)
         header_version = frames.request_header_version(schema, version)
         header_class = self._find_header_class(RequestHeader, header_version)
-        header = header_class(**_identify_in_header(schema, version), **header_fields)
+        identity = _identify_in_header(schema, version)
+        keywords = [name for name in (*header_class.FIELDS, "unknown_tagged_fields") if name not in identity]
+        if unknown_names := header_fields.keys() - keywords:
+            raise TypeError(
+                f"encode_request() has no keyword {min(unknown_names)!r}; "
+                f"the header of these definitions takes {', '.join(keywords)}"
+            )
+        header = header_class(**identity, **header_fields)
         return self.reencode_request(Request(header, header_version, message))
 
     def encode_response(self, message: Message, version: int, *, correlation_id: int) -> bytes:

@@ -181,7 +181,7 @@ class Connection:
     ) -> R:
         """Send a request, and return its response as an instance of the class ``answer``.
 
-        Without ``version``, the request is sent in that of ``version_of``.
+        Without ``version``, the request is sent in the version that ``version_of`` returns.
 
         Before anything is sent, it raises ``UnsupportedByServerError``, ``UnsupportedVersionError`` for a field that
         the version lacks, ``ConfigError`` for a value that can't be encoded, or ``ThrottledError``. It also raises

@@ -112,10 +112,14 @@ def header_schema(definitions: Mapping[str, MessageSchema], header: type[Message
     """
     bundled = header.schema()
     custom = definitions.get(header.NAME, bundled)
-    has_further_fields = custom.field_count > bundled.field_count
+    has_further_fields = custom is not bundled and not _list_field_names(custom) <= _list_field_names(bundled)
     if custom.replaces or has_further_fields or version not in bundled.valid_versions:
         return custom
     return bundled
+
+
+def _list_field_names(schema: MessageSchema) -> set[str]:
+    return {field.name for field in schema.root.fields}
 
 
 def header_of(definitions: Mapping[str, MessageSchema], body: MessageSchema, version: int) -> tuple[MessageSchema, int]:

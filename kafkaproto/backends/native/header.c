@@ -6,7 +6,7 @@
 
 typedef struct {
     PyObject *sources, *const *arguments, *by_name;
-    Py_ssize_t argument_count, next, found_by_name;
+    Py_ssize_t argument_count, next, found_by_position, found_by_name;
 } Values;
 
 /* The next field's value as a borrowed reference, or NULL. */
@@ -15,6 +15,7 @@ static inline PyObject *take_value(Values *values) {
     if (!key) return NULL;
     if (PyLong_CheckExact(key)) {
         Py_ssize_t position = PyLong_AsSsize_t(key);
+        values->found_by_position++;
         return position >= 0 && position < values->argument_count ? values->arguments[position] : NULL;
     }
     PyObject *given = values->by_name ? PyDict_GetItem(values->by_name, key) : NULL;
@@ -34,7 +35,7 @@ static int write_tag_section(Output *out, const Struct *s, Values *values) {
 int write_header(Output *out, const Struct *s, PyObject *sources, PyObject *const *arguments, Py_ssize_t count) {
     if (!count || !PyDict_CheckExact(arguments[count - 1])) return 0;
     Py_ssize_t named_count = PyDict_Size(arguments[count - 1]);
-    Values values = {sources, arguments, named_count ? arguments[count - 1] : NULL, count - 1, 0, 0};
+    Values values = {sources, arguments, named_count ? arguments[count - 1] : NULL, count - 1, 0, 0, 0};
     for (Py_ssize_t i = 0; i < s->fields.count; i++)
         if (!write_node(out, &s->fields.items[i].node, take_value(&values))) return 0;
     for (Py_ssize_t i = 0; i < s->absent.count; i++) {
@@ -42,5 +43,7 @@ int write_header(Output *out, const Struct *s, PyObject *sources, PyObject *cons
         PyObject *value = take_value(&values);
         if (!value || (!field->ignorable && is_blank(out->state, field, value) != 1)) return 0;
     }
-    return (!s->flexible || write_tag_section(out, s, &values)) && values.found_by_name == named_count;
+    if (s->flexible && !write_tag_section(out, s, &values)) return 0;
+    /* A value that no field has taken is a mistake, such as a client id for a response. */
+    return values.found_by_position == values.argument_count && values.found_by_name == named_count;
 }
