@@ -15,12 +15,11 @@ from collections.abc import Callable, Mapping, Sequence
 from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
-from kafkaproto.protocol.releases import RELEASES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_all_options
 from mockcontroller.command.process import EXIT_FAILED, PROGRAM, Process, exit_on_signal, fail
 from mockcontroller.logs import stdio
-from mockcontroller.options.table import MockOnlyError
+from mockcontroller.options.table import DEFAULT_RELEASE, MockOnlyError
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -33,7 +32,7 @@ subcommand (with its own --help):
 
 examples:
   mock-controller --register 9990=4.0
-      Kafka {RELEASES[-1]} with the stale registration of a 4.0 controller
+      Kafka {DEFAULT_RELEASE} with the stale registration of a 4.0 controller
   mock-controller --listen 127.0.0.1:0 --broker-listen 127.0.0.1:0
       a controller and a broker listener on free ports
   mock-controller --nodes 3000=4.2/patched,3001=4.2/vanilla --voters 3000,3001,3002

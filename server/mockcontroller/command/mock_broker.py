@@ -23,6 +23,7 @@ from kafkaproto.schema.directories import BUNDLED_RELEASE
 from kafkaproto.tools.arguments import OneLineParser
 from kafkaproto.tools.connection_options import add_connection_options
 from mockcontroller.logs import stdio
+from mockcontroller.options.table import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from mockcontroller.mock_broker.lifecycle import MockBroker, ReadyInfo
@@ -55,7 +56,7 @@ The log goes to stderr. Exit codes: 0 after a controlled shutdown, or if it was 
 _EPILOG = f"""\
 examples:
   mock-broker --bootstrap-controller 127.0.0.1:9093 --id 1
-      a broker of {RELEASES[-1]} that any client of the mock sees
+      a broker of {DEFAULT_RELEASE} that any client of the mock sees
   mock-broker -C 127.0.0.1:9093 --config server.properties
       id, listener names, rack, directories and static configs of a real broker's file
   mock-broker -C 127.0.0.1:9093 --config server.properties --override log.segment.bytes=1000
@@ -144,7 +145,7 @@ def _add_registration_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--release",
         metavar="RELEASE",
-        default=RELEASES[-1],
+        default=DEFAULT_RELEASE,
         help=f"release whose feature ranges it registers, and whose heartbeats it sends: 4.0 to {RELEASES[-1]}; "
         "default: %(default)s",
     )

@@ -31,6 +31,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts, release_of
 from mockcontroller.mock_broker.mock_check import require_loopback
 from mockcontroller.options.node_settings import read
+from mockcontroller.options.table import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigDef
@@ -98,7 +99,7 @@ class BrokerSettings:
         override: Iterable[str] = (),
         listener: Iterable[str] = (),
         cluster_id: str | None = None,
-        release: str = RELEASES[-1],
+        release: str = DEFAULT_RELEASE,
         max_version: int = NEWEST_REGISTRATION,
         stay_fenced: bool = False,
         client: ClientConfig | None = None,

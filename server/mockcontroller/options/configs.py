@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.constants import DEFAULT_MIN_INSYNC_REPLICAS, MIN_INSYNC_REPLICAS, PARTITIONS_MAX
 from kafkaproto.kraft.controller_rules.options import parse_validation_options
-from kafkaproto.protocol.releases import RELEASES, release_of
+from kafkaproto.protocol.releases import release_of
+from mockcontroller.options.table import DEFAULT_RELEASE
 
 if TYPE_CHECKING:
     from kafkaproto.config.constraints import Constraints
@@ -45,7 +46,7 @@ class ConfigSettings(NamedTuple):
     """The contents of the constraints file."""
     topics: tuple[InitialTopic, ...] = ()
     """The topics that the log begins with."""
-    release: str = RELEASES[-1]
+    release: str = DEFAULT_RELEASE
     """The release whose config definitions apply."""
     properties: tuple[tuple[str, str], ...] = ()
     """The name and canonical value of each of the `APPLIED_CONFIGS` that the node was started with."""
@@ -69,7 +70,7 @@ class ConfigSettings(NamedTuple):
             validation=validates,
             constraints=constraints,
             topics=_parse_topics(options.get("topic") or ()),
-            release=release_of(str(options.get("release") or RELEASES[-1])),
+            release=release_of(str(options.get("release") or DEFAULT_RELEASE)),
         )
 
 

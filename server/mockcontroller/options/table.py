@@ -31,6 +31,8 @@ from kafkaproto.tools.connection_options import CONNECT_TO_HELP, EXPECT_CLUSTER_
 CLIENT_OPTIONS = ("command_config", "connect_to", "expect_cluster_id")
 """The options for the connection of ``--from-controller``."""
 MIB = 1024 * 1024
+DEFAULT_RELEASE = "4.4"
+"""The import of a later release does not change this, since users' tests rely on its levels and API versions."""
 MAX_REAL_NODES = 16
 """The limit for real brokers and real nodes in one process, however many clusters it runs."""
 
@@ -283,7 +285,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
         Option(
             "release", "RELEASE",
             f"Kafka release to simulate; {', '.join(RELEASES[:-1])} or {RELEASES[-1]}",
-            RELEASE, scope=Scope.NODE, default=RELEASES[-1],
+            RELEASE, scope=Scope.NODE, default=DEFAULT_RELEASE,
         ),
         Option(
             "roles", "ROLE,...",
