@@ -18,6 +18,7 @@ from kafkaproto.protocol.prefixes import decode_metadata_record, encode_metadata
 from tests.support.mocks.controller_process import MockProcess
 from tests.support.recordings.exchanges import find_mock_address, list_expected_records, read_mock_records, send_request
 from tests.support.recordings.fixture_files import KEY_94_DOCUMENTS, KEY_94_EXCHANGES, list_vectors, name_vector
+from tests.support.releases import get_versions
 
 UPSTREAM = SchemaSet.bundled()
 PATCHED = SchemaSet.bundled("decommission")
@@ -173,11 +174,12 @@ def test_every_error_of_an_exchange_has_a_vector():
 
 
 @pytest.mark.parametrize("kind", ["Request", "Response"])
-def test_forks_definition_differs_only_in_its_name(kind):
+def test_forks_definition_is_version_0_with_another_name(kind):
     patched = PATCHED.schema(f"DecommissionController{kind}")
     upstream = UPSTREAM.schema(f"UnregisterController{kind}")
     assert patched.replaces == upstream.name
-    for fact in ("kind", "api_key", "valid_versions", "flexible_versions", "listeners", "latest_version_unstable"):
+    assert list(patched.valid_versions) == [0]
+    for fact in ("kind", "api_key", "flexible_versions", "listeners"):
         assert getattr(patched, fact) == getattr(upstream, fact), fact
 
     def describe_fields(schema):
@@ -190,7 +192,7 @@ def test_error_136_is_controller_id_not_registered():
     assert ErrorCode(136) is ErrorCode.CONTROLLER_ID_NOT_REGISTERED
 
 
-@pytest.mark.parametrize("version", [-1, 1])
-def test_key_94_has_one_version(version):
+@pytest.mark.parametrize("version", [-1, get_versions("UnregisterControllerRequest").highest + 1])
+def test_key_94_has_no_other_version(version):
     with pytest.raises(kafkaproto.UnsupportedVersionError):
         kafkaproto.encode(UnregisterControllerRequest(), version)

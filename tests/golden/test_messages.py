@@ -96,14 +96,10 @@ def test_corpus_has_all_rows_of_each_style() -> None:
     assert sum("unknown_tags" in row for row in load_rows("messages")) == ROW_COUNTS_BY_STYLE["unknown-tags"]
 
 
-@pytest.mark.parametrize("style", STYLES_OF_EVERY_VERSION)
-def test_corpus_covers_every_message_version(style: str) -> None:
+def test_corpus_covers_exactly_the_message_versions() -> None:
     defined = {(name, version) for name in BUNDLED.names for version in BUNDLED.schema(name).valid_versions}
-    recorded = {(row["schema"], row["version"]) for row in load_rows("messages") if row["style"] == style}
-    assert len(defined) == MESSAGE_VERSION_COUNT
-    assert recorded == defined
-
-
-def test_corpus_has_rows_for_exactly_the_messages_with_versions() -> None:
+    for style in STYLES_OF_EVERY_VERSION:
+        recorded = {(row["schema"], row["version"]) for row in load_rows("messages") if row["style"] == style}
+        assert recorded == defined, "record the corpus with the newest release"
     versioned_names = {name for name in bundled_index.MESSAGES if BUNDLED.schema(name).valid_versions}
     assert group_rows_by_schema().keys() == versioned_names

@@ -1,4 +1,7 @@
-"""Imports the next Kafka release into a copy of the source tree, by the steps of docs/dev/recipes.md."""
+"""Imports the next Kafka release into a copy of the source tree, by the steps of docs/dev/recipes.md.
+
+As a program, it then runs the quick tests in that copy. Only a few may fail, which ask for new measurements or notes.
+"""
 
 from __future__ import annotations
 
@@ -7,8 +10,12 @@ import os
 import shutil
 import subprocess
 import sys
+import tempfile
 import zipfile
 from pathlib import Path
+from xml.etree import ElementTree
+
+import pytest
 
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from scripts.import_release import facts
@@ -18,6 +25,7 @@ from tests.support.releases import NEWEST
 
 BIN = Path(sys.executable).parent
 
+_MAX_FAILURES = 15
 _CHANGED_JARS = {f"kafka-clients-{NEWEST}.jar": "message", f"kafka-metadata-{NEWEST}.jar": "metadata"}
 """The module whose definitions each jar has."""
 
@@ -28,7 +36,7 @@ class SourceCopy:
     def __init__(self, directory: Path) -> None:
         self.root = directory / "source"
         self.cache = directory / "cache"
-        shutil.copytree(ROOT, self.root, ignore=shutil.ignore_patterns(".*", "build", "dist"))
+        shutil.copytree(ROOT, self.root, ignore=shutil.ignore_patterns(".git", ".venv", ".*_cache", "build", "dist"))
         self.env = {
             "PYTHONPATH": os.pathsep.join([str(self.root), str(self.root / "server"), str(self.root / "tools")]),
             # Otherwise `python -m` would prefer the packages in the working directory.
@@ -77,3 +85,28 @@ def _copy_with_next_definitions(jar: Path, target: Path, module: str) -> None:
         kept_members = {name: original.read(name) for name in original.namelist()}
         for name, content in (kept_members | members).items():
             copy.writestr(name, content)
+
+
+def main() -> int:
+    with tempfile.TemporaryDirectory() as directory:
+        source = import_next_release(Path(directory))
+        report = Path(directory) / "report.xml"
+        options = [
+            "-q",
+            "--tb=short",
+            "-m",
+            "not extended",
+            "--numprocesses=auto",
+            "--dist=loadfile",
+            f"--junitxml={report}",
+        ]
+        env = os.environ | source.env | {"PYTHONSAFEPATH": ""}
+        result = subprocess.run([sys.executable, "-m", "pytest", *options], cwd=source.root, env=env, check=False)
+        (suite,) = ElementTree.parse(report).iter("testsuite")
+    failure_count = int(suite.get("failures")) + int(suite.get("errors"))
+    print(f"{failure_count} tests fail after the import of {NEXT}; the limit is {_MAX_FAILURES}")
+    return int(result.returncode != pytest.ExitCode.TESTS_FAILED or failure_count > _MAX_FAILURES)
+
+
+if __name__ == "__main__":
+    sys.exit(main())

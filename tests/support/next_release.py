@@ -14,16 +14,13 @@ from itertools import groupby
 from pathlib import Path
 
 from kafkaproto import SchemaSet
-from kafkaproto.protocol.releases import release_facts, release_number
 from kafkaproto.schema.versions import Versions
 from scripts.import_release.definitions import Definition, read_directory
 from tests.support.paths import ROOT
-from tests.support.releases import NEWEST, NEWEST_RELEASE
+from tests.support.releases import NEWEST, NEWEST_LEVEL, NEXT_RELEASE
 
-_MAJOR, _MINOR = release_number(NEWEST_RELEASE)
-NEXT_RELEASE = f"{_MAJOR}.{_MINOR + 1}"
 NEXT = f"{NEXT_RELEASE}.0"
-NEXT_LEVEL = release_facts(NEWEST).latest_production_metadata_version.level + 1
+NEXT_LEVEL = NEWEST_LEVEL.level + 1
 """The new metadata.version for production. The level after it is unstable."""
 NEXT_FEATURE = "mirror.version"
 STABLE_APIS = ("CreateTopics", "DescribeCluster", "UnregisterController")

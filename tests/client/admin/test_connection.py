@@ -47,6 +47,7 @@ from tests.support.client.scripted import (
     build_cluster_response,
     build_unregister_controller_response,
 )
+from tests.support.releases import get_versions
 
 ADDRESS = Address("controller", 9093)
 LATEST_VERSION = ApiVersionsRequest.schema().stable_versions.highest
@@ -159,7 +160,11 @@ async def test_request_goes_in_the_highest_common_version(connect: Opener) -> No
     ("apis", "reason"),
     [
         pytest.param({}, f"does not list API key {ApiKey.LIST_TRANSACTIONS:d}", id="API not listed"),
-        pytest.param({ApiKey.LIST_TRANSACTIONS: (7, 9)}, "7 to 9, this client 0-2", id="no common version"),
+        pytest.param(
+            {ApiKey.LIST_TRANSACTIONS: (7, 9)},
+            f"7 to 9, this client {get_versions('ListTransactionsRequest')}",
+            id="no common version",
+        ),
     ],
 )
 async def test_unsupported_request_is_not_sent(connect: Opener, apis: dict[int, tuple[int, int]], reason: str) -> None:

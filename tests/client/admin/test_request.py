@@ -16,6 +16,7 @@ from kafkaproto.messages import (
 from kafkaproto.messages.decommission import DecommissionControllerRequest, DecommissionControllerResponse
 from kafkaproto.messages.delete_topics_request import DeleteTopicState
 from mockcontroller import running
+from tests.support.releases import get_versions
 
 NODE_ID = 3000
 STOPPED_CONTROLLER_ID = 9990
@@ -58,7 +59,8 @@ def test_given_version_is_used(admin):
 
 
 def test_version_that_the_client_lacks_is_an_error(admin):
-    with pytest.raises(UnsupportedVersionError, match=r"version 99 is not one of its versions \(0-13\)"):
+    versions = get_versions("MetadataRequest")
+    with pytest.raises(UnsupportedVersionError, match=rf"version 99 is not one of its versions \({versions}\)"):
         admin.request(MetadataRequest(), MetadataResponse, version=99)
 
 

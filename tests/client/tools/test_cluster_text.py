@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from kafkaproto.client import Address, ApiRange, Node, NodeApiVersions, NodeUnreachableError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.kafka.cluster_text import api_versions_lines, endpoints_table
+from tests.support.releases import get_versions
 
 
 def test_controller_table_has_no_state_column() -> None:
@@ -55,15 +56,12 @@ def list_api_keys(lines: list[str]) -> list[int]:
 
 
 def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
-    """The usable version is the highest that both the node and Kafka 4.4.0 support.
-
-    That release has Produce from version 3, Metadata up to version 13, and ApiVersions up to version 5.
-    """
+    """The usable version is the highest that both the node and the newest release support."""
     known_apis = {
         ApiKey.UNREGISTER_CONTROLLER: (0, 0),
         ApiKey.API_VERSIONS: (0, 9),
         ApiKey.INIT_PRODUCER_ID: (0, 6),
-        ApiKey.METADATA: (14, 15),
+        ApiKey.METADATA: (98, 99),
         ApiKey.PRODUCE: (0, 2),
         ApiKey.VOTE: (0, 2),
     }
@@ -76,8 +74,8 @@ def test_api_versions_are_listed_by_key_with_their_usable_version() -> None:
     for line in (
         "\tProduce(0): 0 to 2 [unusable: node too old],",
         "\tFetch(1): UNSUPPORTED,",
-        "\tMetadata(3): 14 to 15 [unusable: node too new],",
-        "\tApiVersions(18): 0 to 9 [usable: 5],",
+        "\tMetadata(3): 98 to 99 [unusable: node too new],",
+        f"\tApiVersions(18): 0 to 9 [usable: {get_versions('ApiVersionsRequest').highest}],",
         "\tInitProducerId(22): 0 to 6 [usable: 6],",
         "\tVote(52): 0 to 2 [usable: 2],",
         "\tUnregisterController(94): 0 [usable: 0],",

@@ -22,9 +22,10 @@ from mockcontroller.testing.plugin import MakeMockController
 from tests.client.tools.served_node import serve_as_only_node
 from tests.support.client.scripted import CONTROLLER_APIS, ScriptedNode
 from tests.support.commands import in_process
+from tests.support.releases import NEWEST_FACTS
 
 DEFAULT_NODE_ID = 3000
-FEATURE_COUNT = 7
+FEATURE_COUNT = 1 + len(NEWEST_FACTS.features)
 """The number of features in Kafka 4.2, including metadata.version."""
 METADATA_LEVELS = {"3.3": 7, "3.9": 21, "4.0": 25, "4.2": 29}
 """The metadata.version level of each release. A 4.0 controller supports those from 3.3 to its own."""

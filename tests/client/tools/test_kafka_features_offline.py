@@ -10,6 +10,7 @@ import pytest
 
 from kafkaproto.tools.kafka.kafka_features import main
 from tests.support.commands import in_process
+from tests.support.releases import NEWEST_LEVEL, NEWEST_RELEASE, NEXT_RELEASE
 
 
 def run(*arguments: str) -> in_process.RunResult:
@@ -17,10 +18,14 @@ def run(*arguments: str) -> in_process.RunResult:
 
 
 def test_version_mapping_defaults_to_the_latest_release() -> None:
-    code, out, err = run("version-mapping")
+    assert run("version-mapping") == run("version-mapping", "--release-version", NEWEST_LEVEL.version)
+
+
+def test_version_mapping_lists_the_features_of_4_4_first() -> None:
+    code, out, err = run("version-mapping", "--release-version", "4.4-IV2")
     assert code == 0
     assert err == ""
-    assert out.splitlines() == [
+    assert out.splitlines()[:7] == [
         "metadata.version=33 (4.4-IV2)",
         "kraft.version=1",
         "transaction.version=2",
@@ -59,9 +64,9 @@ def test_release_version_resolves_to_its_level(text: str, level: int) -> None:
     [
         pytest.param("33", id="level number"),
         pytest.param("3.2", id="release too old"),
-        pytest.param("4.5", id="release without a stable level"),
+        pytest.param(NEXT_RELEASE, id="release without a stable level"),
         pytest.param("4", id="no minor version"),
-        pytest.param("4.4-IV9", id="unknown level of a release"),
+        pytest.param(f"{NEWEST_RELEASE}-IV9", id="unknown level of a release"),
         pytest.param("x", id="not a version"),
         pytest.param("", id="empty"),
     ],
@@ -71,7 +76,7 @@ def test_unknown_release_version_is_reported_with_valid_ones(text: str) -> None:
     assert code == 1
     assert out == ""
     assert err.count("\n") == 1
-    assert "4.4-IV2" in err
+    assert NEWEST_LEVEL.version in err
 
 
 def test_feature_dependencies_are_printed_up_to_an_unknown_feature() -> None:

@@ -14,6 +14,7 @@ from kafkaproto.messages import FeatureLevelRecord, KRaftVersionRecord, VotersRe
 from kafkaproto.messages.base import Message
 from kafkaproto.records.state_files import read_meta_properties
 from tests.support.client.storage_node import CLUSTER_ID, OTHER_DIRECTORY_ID, OWN_DIRECTORY_ID, Node, run_storage_tool
+from tests.support.releases import NEWEST_LEVEL, UNSTABLE_LEVEL
 from tests.support.snapshot_reader import SnapshotReader
 
 
@@ -168,7 +169,10 @@ def test_empty_initial_controller_entries_are_ignored_as_in_kafka(node: Node) ->
 
 def test_default_level_is_unstable_if_unstable_versions_are_enabled(node: Node) -> None:
     node.write(unstable_feature_versions_enable="true")
-    assert "with metadata.version 4.5-IV0." in run_storage_tool(*node.format_arguments("--standalone")).out
+    assert (
+        f"with metadata.version {UNSTABLE_LEVEL.version}."
+        in run_storage_tool(*node.format_arguments("--standalone")).out
+    )
 
 
 def test_ignore_formatted_leaves_formatted_directories_unchanged(formatted_node: Node) -> None:
@@ -200,7 +204,8 @@ def test_dry_run_writes_nothing(node: Node) -> None:
     assert code == 0
     assert err == ""
     assert node.hash_files() == before
-    assert f"Would format dynamic metadata voter directory {node.first_log_dir} with metadata.version 4.4-IV2." in out
+    level = f"metadata.version {NEWEST_LEVEL.version}"
+    assert f"Would format dynamic metadata voter directory {node.first_log_dir} with {level}." in out
 
 
 @pytest.mark.parametrize("suffix", ["", "/below", "/far/below"])

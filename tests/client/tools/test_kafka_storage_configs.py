@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.client.storage_node import Node, run_storage_tool
+from tests.support.releases import NEWEST_LEVEL
 
 CANARY = "canary-7b1f"
 """A secret that must appear in no output."""
@@ -45,7 +46,9 @@ def test_violations_are_listed_and_nothing_is_written(node: Node, dry_run_option
         "num.io.threads=8 (the default)",
         "ssl.key.password=[hidden]",
     ]
-    assert "3 configs invalid at metadata.version 4.4-IV2 (33); nothing was formatted" in summary
+    assert (
+        f"3 configs invalid at metadata.version {NEWEST_LEVEL.version} ({NEWEST_LEVEL.level}); nothing was" in summary
+    )
     assert CANARY not in err + out
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.support.client.storage_node import CLUSTER_ID, Node, run_storage_tool
+from tests.support.releases import UNSTABLE_LEVEL
 
 OTHER_CLUSTER_ID = "q1Sh-9_ISia_zwGINzRvyQ"
 
@@ -62,9 +63,9 @@ def test_directory_of_another_node_is_rejected_despite_ignore_formatted(formatte
         ("-I 1@h:1:short", "not a UUID"),
         ("-I 1@h:1:JEXY6aqzQY-32P5TStzaFg,1@h:1:JEXY6aqzQY-32P5TStzaFg", "more than once"),
         ("-N -r 9.9", "3.3-IV3"),
-        ("-N -r 4.5-IV0", "not yet stable"),
-        ("-N -f metadata.version=34", "not yet stable"),
-        ("-N -f metadata.version=50", "7 to 34"),
+        (f"-N -r {UNSTABLE_LEVEL.version}", "not yet stable"),
+        (f"-N -f metadata.version={UNSTABLE_LEVEL.level}", "not yet stable"),
+        ("-N -f metadata.version=50", f"7 to {UNSTABLE_LEVEL.level}"),
         ("-N -r 4.1 -f metadata.version=20", "--release-version alone"),
         ("-N -f nope=1", "unknown feature 'nope'"),
         ("-N -f group.version=9", "no level 9"),

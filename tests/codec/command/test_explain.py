@@ -20,6 +20,9 @@ from tests.codec.captures.dump_samples import DUMPS, REQUEST, RESPONSE
 from tests.codec.command.explain_runs import run
 from tests.support.codec.command_runs import Capture, run_failing
 from tests.support.recordings.captures import load_capture
+from tests.support.releases import get_versions
+
+VERSIONS = get_versions("UnregisterControllerResponse")
 
 # The exit codes of the command.
 FAILURE = 1
@@ -69,7 +72,7 @@ def list_suggested_commands(capsys: Capture, frame: bytes) -> list[str]:
 
 def test_lone_response_lists_a_working_command_for_each_matching_api(capsys: Capture) -> None:
     commands = list_suggested_commands(capsys, RESPONSE)
-    assert f"kafkaproto explain --response-frame UnregisterController 0 {RESPONSE.hex()}" in commands
+    assert f"kafkaproto explain --response-frame UnregisterController {VERSIONS.highest} {RESPONSE.hex()}" in commands
     for command in commands:
         _program, *arguments = shlex.split(command)
         assert run(capsys, *arguments).startswith("response frame of ")
@@ -77,7 +80,11 @@ def test_lone_response_lists_a_working_command_for_each_matching_api(capsys: Cap
 
 def test_json_output_of_a_lone_response_lists_each_matching_api(capsys: Capture) -> None:
     candidates = json.loads(run(capsys, "explain", RESPONSE.hex(), "--format", "json"))["answers"]
-    assert {"api": "UnregisterController", "apiKey": ApiKey.UNREGISTER_CONTROLLER, "versions": [0]} in candidates
+    assert {
+        "api": "UnregisterController",
+        "apiKey": ApiKey.UNREGISTER_CONTROLLER,
+        "versions": list(VERSIONS),
+    } in candidates
     assert len(candidates) == len(list_suggested_commands(capsys, RESPONSE))
 
 
@@ -126,7 +133,7 @@ def test_command_suggested_for_a_captured_response_works(capsys: Capture, tmp_pa
     path.write_text(response_dump, "utf-8")
 
     output = run(capsys, "explain", "--file", path)
-    command = f"kafkaproto explain --response-frame UnregisterController 0 --file {path}"
+    command = f"kafkaproto explain --response-frame UnregisterController {VERSIONS.highest} --file {path}"
     assert command in output
     assert "CONTROLLER_ID_NOT_REGISTERED" in run(capsys, *command.split()[1:])
 

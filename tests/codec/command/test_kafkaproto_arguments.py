@@ -13,6 +13,7 @@ import pytest
 
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.support.codec.command_runs import NAME, Capture, run_failing
+from tests.support.releases import get_versions
 
 # The exit codes of the command.
 FAILURE = 1
@@ -58,7 +59,7 @@ def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, argumen
         (["decode"], "NAME and VERSION are missing"),
         (["explain", NAME], "only one argument is given"),
         (["explain", NAME, "x"], "VERSION 'x' is not a number"),
-        (["explain", NAME, "7"], f"VERSION: {NAME} has the versions 0, not 7"),
+        (["explain", NAME, "7"], f"VERSION: {NAME} has the versions {get_versions(NAME)}, not 7"),
         (["explain", "UnregisterControlerRequest", "0"], f"{NAME} is meant?"),
         (["explain", NAME, "0", "--file", "x", "--hex", "00"], "both --file and DATA are given"),
         (["explain", NAME, "0", "00", "--raw"], "--raw requires --file or stdin"),
@@ -66,13 +67,13 @@ def test_invalid_input_prints_one_line_and_exits_with_1(capsys: Capture, argumen
         (["explain", NAME, "0", "00", "--colour"], "unrecognized arguments: --colour"),
         (["explain", "--response-frame", "94"], "--response-frame"),
         (["explain", "--response-frame", "999", "0", "00"], "no response with API key 999"),
-        (["explain", "--response-frame", "94", "3", "00"], "has the versions 0, not 3"),
+        (["explain", "--response-frame", "94", "3", "00"], f"has the versions {get_versions(NAME)}, not 3"),
         (["explain", "--response-frame", "Nothing", "3", "00"], "no message NothingResponse"),
         (["encode", NAME, "0", "{}", "--client-id", "x"], "go with --frame"),
         (["encode", "RequestHeader", "1", "{}", "--frame"], "neither a request nor a response"),
         (["encode", "UnregisterControllerResponse", "0", "{}", "--frame", "--client-id", "x"], "--client-id"),
         (["schemas"], "list | show | diff"),
-        (["schemas", "show", NAME, "9"], "has the versions 0, not 9"),
+        (["schemas", "show", NAME, "9"], f"has the versions {get_versions(NAME)}, not 9"),
         (["schemas", "list", "more"], "unrecognized arguments: 1 argument"),
         (["decode", "0402ff", "0"], "NAME: an argument of 6 characters names no message"),
         (["explain", NAME, "0402ff0402"], "VERSION (an argument of 10 characters) is not a number"),

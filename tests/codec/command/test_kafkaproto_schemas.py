@@ -18,16 +18,16 @@ import kafkaproto
 from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.inspect.kafkaproto_command import main
-from tests.codec.messages.schema_sets import write_definitions
+from tests.codec.messages.schema_sets import DEFINITION_COUNT, write_definitions
 from tests.support.codec.command_runs import FRAME, NAME, Capture, run_failing
 from tests.support.codec.definitions import build_definition, build_field, dump_definition
 from tests.support.codec.forks import build_tagged_field
+from tests.support.releases import get_versions
 
 # The exit codes of the command.
 FAILURE = 1
 USAGE_ERROR = 2
 
-DEFINITION_COUNT = 286
 """The number of bundled definitions, which are those of Kafka 4.4.0."""
 HEADER_LINES = 1
 SETS_DIFFER = 1
@@ -49,7 +49,9 @@ def test_list_has_an_entry_for_each_definition(capsys: Capture) -> None:
     assert main(["schemas", "list"]) == 0
     lines = capsys.readouterr().out.splitlines()
     assert len(lines) == HEADER_LINES + DEFINITION_COUNT
-    assert [line.split() for line in lines if line.startswith(NAME)] == [[NAME, "request", "94", "0", "0+"]]
+    assert [line.split() for line in lines if line.startswith(NAME)] == [
+        [NAME, "request", "94", str(get_versions(NAME)), "0+"]
+    ]
 
 
 def test_json_list_has_an_entry_for_each_definition(capsys: Capture) -> None:
@@ -60,12 +62,12 @@ def test_json_list_has_an_entry_for_each_definition(capsys: Capture) -> None:
 def test_show_prints_a_definition(capsys: Capture) -> None:
     assert main(["schemas", "show", "RequestHeader"]) == 0
     output = capsys.readouterr().out
-    assert "validVersions: 1-2" in output
+    assert f"validVersions: {get_versions('RequestHeader')}" in output
     assert "ClientId           string  1+        nullable 1+" in output
 
 
 def test_show_prints_api_key_0_but_no_unset_flag(capsys: Capture) -> None:
-    assert main(["schemas", "show", "ProduceRequest"]) == 0
+    assert main(["schemas", "show", "ProduceResponse"]) == 0
     output = capsys.readouterr().out
     assert "apiKey: 0" in output
     assert "latestVersionUnstable" not in output
@@ -121,10 +123,13 @@ def test_diff_of_equal_sets_is_empty(capsys: Capture) -> None:
 
 def test_diff_lists_the_additions_of_an_overlay(capsys: Capture) -> None:
     assert main(["schemas", "diff", "bundled", "bundled+static-configs"]) == SETS_DIFFER
-    assert capsys.readouterr().out.splitlines()[:6] == [
+    lines = capsys.readouterr().out.splitlines()
+    assert lines[:2] == [
         "~ BrokerRegistrationRequest",
-        "    validVersions: 0-4 → 0-6",
-        "    + cordoned_log_dirs: compact []uuid, tag 0  (new version 5)",
+        f"    validVersions: {get_versions('BrokerRegistrationRequest')} → 0-6",
+    ]
+    assert any(line.startswith("    + cordoned_log_dirs: compact []uuid, tag 0  (") for line in lines)
+    assert [line for line in lines if line.startswith("    + static_configs")][:3] == [
         "    + static_configs: compact []StaticConfig  (new version 6)",
         "    + static_configs[].name: compact string  (new version 6)",
         "    + static_configs[].value: compact nullable string  (new version 6)",

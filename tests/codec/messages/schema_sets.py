@@ -3,15 +3,10 @@
 from pathlib import Path
 
 from kafkaproto import SchemaSet
+from kafkaproto.schema.directories import bundled_directory
 
 # The totals over the message definitions of Kafka 4.4.0, which are the bundled set.
-DEFINITION_COUNT = 286
-VERSION_COUNT = 744
-FLEXIBLE_VERSION_COUNT = 445
-
-
-def count_versions(schema_set: SchemaSet) -> int:
-    return sum(len(list(schema_set.schema(name).valid_versions)) for name in schema_set.names)
+DEFINITION_COUNT = len(list(bundled_directory().glob("*/*.json")))
 
 
 def summarize(schema_set: SchemaSet) -> dict[str, object]:

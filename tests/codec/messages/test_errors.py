@@ -29,11 +29,12 @@ from kafkaproto.messages import (
 )
 from kafkaproto.messages.create_topics_request import CreatableTopic
 from kafkaproto.protocol.api_keys import ApiKey
+from tests.support.releases import get_versions
 
 
-@pytest.mark.parametrize("version", [-1, 1, 99, 32768])
+@pytest.mark.parametrize("version", [-1, get_versions("UnregisterControllerRequest").highest + 1, 99, 32768])
 def test_every_entry_point_rejects_an_unsupported_version(version: int) -> None:
-    """UnregisterController has only version 0."""
+    valid = str(get_versions("UnregisterControllerRequest"))
     calls: list[Callable[[], object]] = [
         lambda: kafkaproto.encode(UnregisterControllerRequest(), version),
         lambda: kafkaproto.decode(UnregisterControllerRequest, version, bytes.fromhex("0000270600")),
@@ -46,9 +47,9 @@ def test_every_entry_point_rejects_an_unsupported_version(version: int) -> None:
         with pytest.raises(UnsupportedVersionError) as caught:
             call()
         assert caught.value.version == version
-        assert caught.value.valid == "0"
+        assert caught.value.valid == valid
         assert caught.value.path == ""
-        assert f"version {version} is not one of its versions (0)" in str(caught.value)
+        assert f"version {version} is not one of its versions ({valid})" in str(caught.value)
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,7 @@ from kafkaproto.messages import (
 from kafkaproto.protocol import frames
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.support.codec.definitions import catch_decode_error
+from tests.support.releases import get_versions
 
 # The length; API key, version, correlation id, client id and tag count; controller id and tag count.
 REQUEST = bytes.fromhex("00000015  005e 0000 0000002a 0005 61646d696e 00  00002706 00")
@@ -76,7 +77,7 @@ def build_frame(payload: str | bytes) -> bytes:
         ),
         pytest.param(
             InvalidFrame(
-                build_frame("005f 0000 00000000 ffff"), path="header.request_api_key", offset=4, reason="API key 95"
+                build_frame("03e7 0000 00000000 ffff"), path="header.request_api_key", offset=4, reason="API key 999"
             ),
             id="an unknown key",
         ),
@@ -88,10 +89,10 @@ def build_frame(payload: str | bytes) -> bytes:
         ),
         pytest.param(
             InvalidFrame(
-                build_frame("005e 0001 00000000 ffff 00"),
+                build_frame("005e 0063 00000000 ffff 00"),
                 path="header.request_api_version",
                 offset=6,
-                reason="UnregisterControllerRequest has the versions 0, not 1",
+                reason=f"Request has the versions {get_versions('UnregisterControllerRequest')}, not 99",
             ),
             id="a version too new",
         ),
@@ -100,7 +101,7 @@ def build_frame(payload: str | bytes) -> bytes:
                 build_frame("0000 0002 00000000 ffff"),
                 path="header.request_api_version",
                 offset=6,
-                reason="versions 3-13, not 2",
+                reason=f"versions {get_versions('ProduceRequest')}, not 2",
             ),
             id="a Produce version too old",
         ),
@@ -221,6 +222,9 @@ def test_request_with_any_changed_byte_decodes_or_raises_decode_error() -> None:
 
 
 def test_message_of_another_kind_cannot_be_framed() -> None:
+    # These calls cache a writer for each message.
+    kafkaproto.encode_request(UnregisterControllerRequest(), version=0)
+    kafkaproto.encode_response(UnregisterControllerResponse(), version=0, correlation_id=1)
     for message in (UnregisterControllerResponse(), RegisterBrokerRecord(), RequestHeader()):
         with pytest.raises(EncodeError, match="expected a request"):
             kafkaproto.encode_request(message, version=0)
@@ -242,7 +246,7 @@ def test_response_with_an_unknown_api_key_is_rejected() -> None:
 
 def test_response_in_an_unknown_version_is_rejected() -> None:
     with pytest.raises(UnsupportedVersionError):
-        kafkaproto.decode_response(RESPONSE, ApiKey.UNREGISTER_CONTROLLER, version=1)
+        kafkaproto.decode_response(RESPONSE, ApiKey.UNREGISTER_CONTROLLER, version=99)
 
 
 @pytest.mark.parametrize(

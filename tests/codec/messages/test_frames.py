@@ -22,6 +22,7 @@ from kafkaproto.messages.decommission import DecommissionControllerResponse
 from kafkaproto.protocol import frames
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
+from tests.support.releases import get_versions
 
 BUNDLED = SchemaSet.bundled()
 # The length; API key, version, correlation id, client id and tag count; controller id and tag count.
@@ -92,7 +93,7 @@ def test_api_versions_response_always_has_header_version_0() -> None:
 
 def test_header_version_is_known_for_a_future_version_but_not_for_an_unknown_key() -> None:
     """A server has to read the header to respond with UNSUPPORTED_VERSION."""
-    assert BUNDLED.request_header_version(ApiKey.API_VERSIONS, version=99) == 2
+    assert BUNDLED.request_header_version(ApiKey.API_VERSIONS, version=99) == get_versions("RequestHeader").highest
     with pytest.raises(UnknownMessageError):
         BUNDLED.request_header_version(UNKNOWN_API_KEY, version=0)
 

@@ -16,7 +16,7 @@ from kafkaproto.schema.directories import bundled_directory
 from tests.codec.messages.schema_sets import DEFINITION_COUNT, summarize, write_definitions
 from tests.support.codec.definitions import build_definition, build_field, dump_definition
 from tests.support.codec.forks import REQUEST, RESPONSE, copy_definition, write_overlay
-from tests.support.releases import NEWEST
+from tests.support.releases import NEWEST, get_versions
 
 BUNDLED = SchemaSet.bundled()
 OVERLAYS = ("decommission", "static-configs")
@@ -101,13 +101,13 @@ NEW_API = {"apiKey": 1000, "replaces": None}
     ("definitions", "error"),
     [
         pytest.param(
-            [copy_definition(REQUEST, validVersions="0-1")],
-            f"validVersions is 0-1, but 0 in its response {RESPONSE}",
+            [copy_definition(REQUEST, validVersions="0-9")],
+            f"validVersions is 0-9, but {get_versions(REQUEST)} in its response {RESPONSE}",
             id="only the request has a new version",
         ),
         pytest.param(
-            [copy_definition(RESPONSE, validVersions="0-1")],
-            f"validVersions is 0-1, but 0 in its request {REQUEST}",
+            [copy_definition(RESPONSE, validVersions="0-9")],
+            f"validVersions is 0-9, but {get_versions(REQUEST)} in its request {REQUEST}",
             id="only the response has a new version",
         ),
         pytest.param(

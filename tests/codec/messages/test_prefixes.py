@@ -92,7 +92,7 @@ def test_metadata_record_round_trips() -> None:
             id="a key of 2**31 + 29",
         ),
         pytest.param(
-            InvalidRecord("01 1e 00", path="type", offset=1, reason="no metadata record has the key 30"),
+            InvalidRecord("01 63 00", path="type", offset=1, reason="no metadata record has the key 99"),
             id="an unknown key",
         ),
         pytest.param(

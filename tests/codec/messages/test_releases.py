@@ -36,7 +36,7 @@ def is_removed(api) -> bool:
 
 
 def test_releases_are_ordered_and_end_with_the_bundled_one() -> None:
-    assert tuple(LATEST_METADATA_VERSIONS) == RELEASES
+    assert tuple(LATEST_METADATA_VERSIONS) == RELEASES, "add the levels of the new release to this module"
     assert release_facts(RELEASES[-1]).full == BUNDLED_RELEASE
 
 
@@ -55,7 +55,7 @@ def test_unknown_release_reports_the_known_ones(release: str) -> None:
         release_facts(release)
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", LATEST_METADATA_VERSIONS)
 def test_release_reports_its_latest_production_metadata_version(release: str) -> None:
     latest = release_facts(release).latest_production_metadata_version
     assert (latest.level, latest.version) == LATEST_METADATA_VERSIONS[release]
@@ -88,7 +88,7 @@ def test_unknown_metadata_version_reports_the_known_range(text: str) -> None:
         release_facts("4.0").metadata_version(text)
 
 
-@pytest.mark.parametrize("release", RELEASES)
+@pytest.mark.parametrize("release", LATEST_METADATA_VERSIONS)
 def test_feature_ranges_list_metadata_version_first(release: str) -> None:
     facts = release_facts(release)
     min_level = MIN_METADATA_LEVELS[release]
@@ -137,8 +137,8 @@ def test_release_4_4_has_unregister_controller_and_its_error() -> None:
     assert release_facts("4.4").errors[ErrorCode.CONTROLLER_ID_NOT_REGISTERED].name == "CONTROLLER_ID_NOT_REGISTERED"
 
 
-def test_enumerations_are_those_of_4_4() -> None:
-    facts = release_facts("4.4")
+def test_enumerations_are_those_of_the_newest_release() -> None:
+    facts = release_facts(BUNDLED_RELEASE)
     assert {key.value for key in ApiKey} == set(facts.apis)
     assert {code.value: (code.name, code.retriable) for code in ErrorCode} == {
         code: (error.name, error.retriable) for code, error in facts.errors.items()
@@ -156,7 +156,7 @@ def test_apis_and_definitions_agree_on_names() -> None:
 
 
 def test_apis_and_definitions_agree_on_versions() -> None:
-    supported_apis = [api for api in release_facts("4.4").apis.values() if not is_removed(api)]
+    supported_apis = [api for api in release_facts(BUNDLED_RELEASE).apis.values() if not is_removed(api)]
     for api in supported_apis:
         versions = SchemaSet.bundled().request(api.key).schema().valid_versions
         assert versions.lowest == api.min

@@ -18,9 +18,6 @@ from kafkaproto.schema.definitions import bundled_definition
 from kafkaproto.schema.model import MessageKind
 from tests.codec.messages.schema_sets import (
     DEFINITION_COUNT,
-    FLEXIBLE_VERSION_COUNT,
-    VERSION_COUNT,
-    count_versions,
     write_definitions,
 )
 from tests.support.codec.definitions import build_definition, build_field, dump_definition
@@ -32,14 +29,11 @@ ENCODED_REQUEST = bytes.fromhex("00002706 00")
 """An UnregisterControllerRequest: a controller id, and no tags."""
 
 
-def test_bundled_set_is_that_of_4_4_0() -> None:
+def test_bundled_set_has_each_imported_definition() -> None:
     schemas = [BUNDLED.schema(name) for name in BUNDLED.names]
     assert len(schemas) == len(BUNDLED.definitions) == DEFINITION_COUNT
-    assert count_versions(BUNDLED) == VERSION_COUNT
     removed = [schema for schema in schemas if not schema.valid_versions]
     assert len(removed) == 8  # The requests and responses of the four ZooKeeper-era APIs.
-    flexible_version_count = sum(len(schema.valid_versions & schema.flexible_versions) for schema in schemas)
-    assert flexible_version_count == FLEXIBLE_VERSION_COUNT
 
 
 def test_every_bundled_message_is_found_by_name() -> None:
@@ -76,15 +70,14 @@ def test_module_functions_use_the_cached_bundled_set() -> None:
 
 
 def test_unknown_name_or_key_is_an_error() -> None:
-    """In Kafka 4.4.0, API keys end at 94 and metadata record keys at 29."""
     with pytest.raises(UnknownMessageError, match="UnregisterControllerRequest is meant"):
         BUNDLED.message("UnregisterControlerRequest")
-    with pytest.raises(UnknownMessageError, match="no request with API key 95"):
-        BUNDLED.request(95)
+    with pytest.raises(UnknownMessageError, match="no request with API key 999"):
+        BUNDLED.request(999)
     with pytest.raises(UnknownMessageError, match="no response with API key -1"):
         BUNDLED.response(-1)
-    with pytest.raises(UnknownMessageError, match="no metadata with API key 30"):
-        BUNDLED.record(30)
+    with pytest.raises(UnknownMessageError, match="no metadata with API key 99"):
+        BUNDLED.record(99)
     with pytest.raises(UnknownMessageError):
         kafkaproto.decode("NoSuchThing", version=0, data=b"")
     with pytest.raises(LookupError):

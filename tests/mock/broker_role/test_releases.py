@@ -121,48 +121,25 @@ def test_network_thread_count_is_limited_only_for_an_existing_listener(server):
 
 
 def test_group_configs_are_accepted_from_4_0_on(server, release):
-    expected_codes = {
-        "3.9": ErrorCode.INVALID_REQUEST,
-        "4.0": ErrorCode.NONE,
-        "4.1": ErrorCode.NONE,
-        "4.2": ErrorCode.NONE,
-        "4.3": ErrorCode.NONE,
-        "4.4": ErrorCode.NONE,
-    }
-    assert alter(server, "consumer.session.timeout.ms", "50000", ConfigResourceType.GROUP) == expected_codes[release]
+    expected_code = ErrorCode.NONE if is_since(release, "4.0") else ErrorCode.INVALID_REQUEST
+    assert alter(server, "consumer.session.timeout.ms", "50000", ConfigResourceType.GROUP) == expected_code
 
 
 def test_client_metrics_description_honours_the_requested_keys_from_4_1_on(server, release):
     assert alter(server, "interval.ms", "5000", ConfigResourceType.CLIENT_METRICS) == ErrorCode.NONE
     (entry,) = describe(server, "match", ConfigResourceType.CLIENT_METRICS)
-    expected_names = {
-        "3.9": "interval.ms",
-        "4.0": "interval.ms",
-        "4.1": "match",
-        "4.2": "match",
-        "4.3": "match",
-        "4.4": "match",
-    }
-    assert entry.name == expected_names[release]
+    assert entry.name == ("match" if is_since(release, "4.1") else "interval.ms")
 
 
 def test_commit_with_a_generation_is_rejected_for_an_unknown_group(server, topic, release):
-    expected_codes = {
-        "3.9": ErrorCode.ILLEGAL_GENERATION,
-        "4.0": ErrorCode.GROUP_ID_NOT_FOUND,
-        "4.1": ErrorCode.GROUP_ID_NOT_FOUND,
-        "4.2": ErrorCode.GROUP_ID_NOT_FOUND,
-        "4.3": ErrorCode.GROUP_ID_NOT_FOUND,
-        "4.4": ErrorCode.GROUP_ID_NOT_FOUND,
-    }
-    assert commit_offset(server, topic, group_id="unknown", generation=3) == expected_codes[release]
+    expected_code = ErrorCode.GROUP_ID_NOT_FOUND if is_since(release, "4.0") else ErrorCode.ILLEGAL_GENERATION
+    assert commit_offset(server, topic, group_id="unknown", generation=3) == expected_code
 
 
 def test_group_state_filter_ignores_case_and_spaces_from_4_0_on(server, topic, release):
     assert commit_offset(server, topic, group_id="empty", generation=NO_GENERATION) == ErrorCode.NONE
     response = send(server, "ListGroups", version=5, states_filter=[" EMPTY "])
-    expected_counts = {"3.9": 0, "4.0": 1, "4.1": 1, "4.2": 1, "4.3": 1, "4.4": 1}
-    assert len(response.groups) == expected_counts[release]
+    assert len(response.groups) == (1 if is_since(release, "4.0") else 0)
 
 
 @pytest.mark.parametrize(

@@ -77,7 +77,7 @@ def test_broker_forwards_the_whole_header(make_mock_controller, monkeypatch):
         return envelopes[-1]
 
     monkeypatch.setattr(envelope_faults, "build_envelope", keep_envelope)
-    mock = make_mock_controller(roles="broker,controller", register="9990=4.0")
+    mock = make_mock_controller(release=RELEASES[-1], roles="broker,controller", register="9990=4.0")
     # Within one process, a broker builds an Envelope only for a fault.
     mock.fault("Envelope", delay=0.001)
     request = UnregisterControllerRequest(controller_id=9990)

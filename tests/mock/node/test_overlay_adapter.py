@@ -118,7 +118,7 @@ def test_missing_overlay_directory_is_rejected() -> None:
 
 
 def test_request_version_without_its_response_is_rejected_at_the_start(tmp_path: Path) -> None:
-    overlay = write_overlay(tmp_path, copy_definition(REQUEST, validVersions="0-1"))
+    overlay = write_overlay(tmp_path, copy_definition(REQUEST, validVersions="0-9"))
     assert f"but 0 in its response {RESPONSE}" in fail_to_start(overlay=overlay)
 
 
@@ -162,7 +162,7 @@ def test_later_mock_checks_the_changed_files_of_an_overlay(tmp_path: Path) -> No
     overlay = write_overlay(tmp_path, copy_definition(REQUEST))
     assert ask_api_versions(overlay).error_code == ErrorCode.NONE
     (file,) = overlay.iterdir()
-    file.write_text(json.dumps(copy_definition(REQUEST, validVersions="0-1")))
+    file.write_text(json.dumps(copy_definition(REQUEST, validVersions="0-9")))
     with pytest.raises(ValueError, match=RESPONSE):
         ask_api_versions(overlay)
 

@@ -15,7 +15,6 @@ from mockcontroller.options.cluster import node_configs
 from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, REPEATED
 from mockcontroller.options.typed import NodeOptions
-from tests.support.releases import NEWEST_RELEASE
 
 # Levels of metadata.version.
 LEVEL_3_3_IV3 = 7
@@ -29,7 +28,7 @@ LEVEL_4_4 = 33
 def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
     config = NodeConfig.of()
     assert config.node_id == 3000
-    assert config.release == NEWEST_RELEASE
+    assert config.release == "4.4"
     assert config.metadata_version == LEVEL_4_4
     assert config.quorum == "dynamic"
     assert config.voters == (3000,)
@@ -42,7 +41,8 @@ def test_default_is_a_patched_4_4_alone_in_a_dynamic_quorum() -> None:
 
 def test_escalation_is_on_only_where_the_release_can_delete_a_registration() -> None:
     """With escalation, decommissioning deletes instead of marking (D7 of docs/dev/requirements.md)."""
-    assert [release for release in RELEASES if NodeConfig.of(release=release).behaviour.escalate] == ["4.4"]
+    with_escalation = tuple(release for release in RELEASES if NodeConfig.of(release=release).behaviour.escalate)
+    assert with_escalation == RELEASES[RELEASES.index("4.4") :]
 
 
 def test_static_quorum_fills_the_static_voter_list() -> None:

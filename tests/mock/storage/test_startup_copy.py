@@ -146,8 +146,9 @@ def test_options_that_contradict_the_copied_log_are_rejected(tmp_path: Path) -> 
 def test_metadata_version_beyond_all_releases_is_rejected(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path / "a", level=99)
     assert "supports metadata.version 7 to" in expect_open_error(source=root)
-    assert "not 99, which is finalized there, and 4.4 is the newest release known here" in expect_open_error(
-        source=root
+    assert (
+        f"not 99, which is finalized there, and {NEWEST_RELEASE} is the newest release known here"
+        in expect_open_error(source=root)
     )
 
 

@@ -18,6 +18,7 @@ from kafkaupgrade.commands import kafka_upgrade
 from mockcontroller import running
 from mockcontroller.command import main as mock_controller
 from mockcontroller.command import mock_broker, real_kafka
+from tests.support.releases import NEWEST, NEWEST_LEVEL, NEWEST_RELEASE, NEXT_RELEASE
 
 pytestmark = pytest.mark.debian
 
@@ -45,7 +46,7 @@ SIGPIPE_EXIT_CODE = 141
 USAGE_EXIT_CODES = dict.fromkeys(KAFKA_TOOLS, 1) | dict.fromkeys(OWN_PROGRAMS, 2)
 VERSION_LINES = {
     **{program: f"{program} {version('kafkaproto')}" for program in PROGRAMS},
-    "kafka-configs": "4.4.0",  # as in Kafka's own tool
+    "kafka-configs": NEWEST,  # as in Kafka's own tool
     "kafkaproto": f"kafkaproto {version('kafkaproto')} ({backend})",
 }
 
@@ -139,12 +140,21 @@ def test_restart_command_without_dashes_is_explained_but_not_quoted(command: str
 @pytest.mark.parametrize(
     ("command", "hint"),
     [
-        ("kafka-upgrade plan -C x:1 --release-version 4.5", "the newest supported release is 4.4"),
-        ("kafka-upgrade plan -C x:1 --release-version 4.5-IV0", "the newest supported release is 4.4"),
-        ("kafka-upgrade health -C x:1 --release-version 2.8", "the levels are 3.3-IV3 to 4.4-IV2"),
+        (
+            f"kafka-upgrade plan -C x:1 --release-version {NEXT_RELEASE}",
+            f"the newest supported release is {NEWEST_RELEASE}",
+        ),
+        (
+            f"kafka-upgrade plan -C x:1 --release-version {NEXT_RELEASE}-IV0",
+            f"the newest supported release is {NEWEST_RELEASE}",
+        ),
+        ("kafka-upgrade health -C x:1 --release-version 2.8", f"the levels are 3.3-IV3 to {NEWEST_LEVEL.version}"),
         ("kafka-upgrade plan -C x:1 --release-version 4.2-IV7", "release 4.2 has 4.2-IV0, 4.2-IV1"),
-        ("kafka-features version-mapping --release-version 4.5", "the newest supported release is 4.4"),
-        ("mock-controller --metadata-version 4.5", "name (4.4-IV2) or release (4.4)"),
+        (
+            f"kafka-features version-mapping --release-version {NEXT_RELEASE}",
+            f"the newest supported release is {NEWEST_RELEASE}",
+        ),
+        (f"mock-controller --metadata-version {NEXT_RELEASE}", "name (4.4-IV2) or release (4.4)"),
     ],
 )
 def test_unsupported_version_is_reported_with_versions_that_work(command: str, hint: str, capsys: Capture) -> None:
@@ -152,7 +162,7 @@ def test_unsupported_version_is_reported_with_versions_that_work(command: str, h
     assert run(program, *arguments) == USAGE_EXIT_CODES[program]
     _, _, advice = capsys.readouterr().err.partition(";")
     assert hint in advice
-    assert "4.5" not in advice
+    assert NEXT_RELEASE not in advice
 
 
 @pytest.fixture(params=[(), ("-u",)], ids=["buffered", "unbuffered"])

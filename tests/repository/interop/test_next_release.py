@@ -16,15 +16,19 @@ import pytest
 from kafkaproto.messages import ApiVersionsRequest
 from tests.repository.next_release_import import BIN, SourceCopy, import_next_release
 from tests.support.mocks.controller_process import MockProcess
-from tests.support.next_release import NEXT, NEXT_FEATURE, NEXT_LEVEL, NEXT_RELEASE
-from tests.support.releases import NEWEST, NEWEST_RELEASE
+from tests.support.next_release import NEXT, NEXT_FEATURE, NEXT_LEVEL
+from tests.support.releases import NEWEST, NEWEST_RELEASE, NEXT_RELEASE
 
-UNREGISTER_AT_DEFAULT_MOCK = """
+UNREGISTER_AT_NEWEST_MOCK = """
 import json
 from kafkaproto.client.blocking import AdminClient
+from kafkaproto.protocol.releases import RELEASES
 from mockcontroller import running
 
-with running(register=["9990=4.0"]) as mock, AdminClient(bootstrap_controllers=mock.bootstrap) as admin:
+with (
+    running(release=RELEASES[-1], register=["9990=4.0"]) as mock,
+    AdminClient(bootstrap_controllers=mock.bootstrap) as admin,
+):
     admin.unregister_controller(9990)
     requests = [type(request.body).__name__ for request in mock.received if request.api_key == 94]
     records = [type(record).__name__ for record in mock.records]
@@ -46,18 +50,23 @@ def test_import_replaces_the_bundled_definitions_and_config_facts(source):
     assert f"Kafka {NEXT}" in (source.root / "kafkaproto/protocol/api_keys.py").read_text("utf-8")
 
 
-def test_default_mock_has_the_new_level(source):
-    with MockProcess(env=source.env) as mock:
+@pytest.mark.parametrize(
+    ("options", "level"),
+    [(["--release", NEXT_RELEASE], f"{NEXT_RELEASE}-IV0"), ([], "4.4-IV2")],
+    ids=["new", "default"],
+)
+def test_mock_has_the_new_level_only_if_it_is_asked_for(source, options, level):
+    with MockProcess(*options, env=source.env) as mock:
         address = mock.ready["bootstrap_controller"]
         features = source.run(BIN / "kafka-features", "--bootstrap-controller", address, "describe")
 
-    assert f"FinalizedVersionLevel: {NEXT_RELEASE}-IV0" in features
+    assert f"FinalizedVersionLevel: {level}" in features
 
 
-def test_mock_broker_defaults_to_the_new_release(source):
+def test_mock_broker_offers_the_new_release(source):
     words = source.run(BIN / "mock-broker", "--help").split()
 
-    assert f"default: {NEXT_RELEASE} " in " ".join(words)
+    assert f"4.0 to {NEXT_RELEASE}; default: 4.4 " in " ".join(words)
 
 
 def test_long_tests_run_the_new_release(source):
@@ -67,7 +76,7 @@ def test_long_tests_run_the_new_release(source):
 
 
 def test_key_94_has_the_messages_of_kip_1312(source):
-    observed = json.loads(source.run(sys.executable, "-c", UNREGISTER_AT_DEFAULT_MOCK))
+    observed = json.loads(source.run(sys.executable, "-c", UNREGISTER_AT_NEWEST_MOCK))
 
     assert observed["requests"] == ["UnregisterControllerRequest"]
     assert "UnregisterControllerRecord" in observed["records"]
@@ -85,7 +94,7 @@ def test_headers_and_versions_of_the_new_release_work(source):
 
 
 def test_admin_client_opens_without_a_retry(source):
-    observed = json.loads(source.run(sys.executable, "-c", UNREGISTER_AT_DEFAULT_MOCK))
+    observed = json.loads(source.run(sys.executable, "-c", UNREGISTER_AT_NEWEST_MOCK))
 
     assert observed["api_versions"] == [ApiVersionsRequest.schema().valid_versions.highest]
 

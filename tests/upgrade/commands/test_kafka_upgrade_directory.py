@@ -16,6 +16,7 @@ from kafkaproto.common.constants import ConfigResourceType
 from mockcontroller import running
 from tests.support.kraft.contexts import RANGES_4_0, build_broker, build_controller
 from tests.support.plan_texts import unwrap
+from tests.support.releases import UNSTABLE_LEVEL
 from tests.support.upgrade.kafka_upgrade_runs import BLOCKED, ERROR, PASSED, check, plan_as_json
 from tests.upgrade.commands.upgrade_logs import append_records, write_log
 from tests.upgrade.config_records import build_config
@@ -145,7 +146,7 @@ def test_markdown_report_escapes_config_names_and_values(tmp_path):
     "arguments",
     [
         pytest.param(["--release-version", "nope"], id="malformed release"),
-        pytest.param(["--release-version", "4.5-IV0"], id="unstable metadata version"),
+        pytest.param(["--release-version", UNSTABLE_LEVEL.version], id="unstable metadata version"),
         pytest.param(["--static-voters", "x"], id="voter id that is not a number"),
         pytest.param(["--format", "yaml"], id="unknown format"),
         pytest.param(["--from", "/nowhere/at/all"], id="missing directory"),

@@ -26,6 +26,7 @@ from tests.support.kraft.metadata_directories import (
     write_cluster_directory,
 )
 from tests.support.log_writer import LogWriter
+from tests.support.releases import NEWEST_RELEASE
 
 
 def write_raw_records(root: Path, *values: bytes, control: bool = False, key: bytes | None = None) -> Path:
@@ -40,10 +41,10 @@ def write_raw_records(root: Path, *values: bytes, control: bool = False, key: by
 @pytest.mark.parametrize(
     ("value", "reason"),
     [
-        ("013200", "no metadata record has the key 50, which a vendor or a release after 4.4 must have written"),
+        ("013200", f"no metadata record has the key 50, which a vendor or a release after {NEWEST_RELEASE} must"),
         (
             "011b0500",
-            "RegisterControllerRecord has the versions 0, not 5, which a vendor or a release after 4.4",
+            f"RegisterControllerRecord has the versions 0, not 5, which a vendor or a release after {NEWEST_RELEASE}",
         ),
         pytest.param("021400", "frame version 2", id="unknown frame version"),
         pytest.param("0114", "the data ends inside a varint", id="no record version"),
@@ -64,7 +65,7 @@ def test_undecodable_record_is_reported_with_its_offset(tmp_path: Path, value: s
 def test_unknown_control_record_is_rejected(tmp_path: Path) -> None:
     version_0_type_9 = bytes.fromhex("0000 0009")
     with pytest.raises(
-        LoadError, match=r"at offset 9: a control record of type 9, which a vendor or a release after 4\.4 must"
+        LoadError, match=f"at offset 9: a control record of type 9, which a vendor or a release after {NEWEST_RELEASE}"
     ):
         load_directory(write_raw_records(tmp_path, b"\0\0", control=True, key=version_0_type_9))
 

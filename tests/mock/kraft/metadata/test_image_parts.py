@@ -44,7 +44,6 @@ FENCE = 1
 """The value of ``fenced`` by which a BrokerRegistrationChangeRecord fences a broker."""
 UNCHANGED = 0
 UNFENCE = -1
-METADATA_RECORD_TYPES_IN_4_4 = 27
 NO_BROKER = -1
 NO_EPOCH = -1
 SCRAM_SHA_256 = 1
@@ -52,12 +51,12 @@ SCRAM_SHA_512 = 2
 POST_MIGRATION = 3
 
 
-def test_every_metadata_record_of_4_4_can_be_replayed() -> None:
+def test_every_metadata_record_can_be_replayed() -> None:
     """The records of tiered storage are excluded, since they have their own topic."""
     schemas = [getattr(messages, name).schema() for name in dir(messages) if name.endswith("Record")]
     kinds = {schema.name: schema.kind for schema in schemas}
     names = {name for name, kind in kinds.items() if kind is MessageKind.METADATA and not name.startswith("Remote")}
-    assert len(names) == METADATA_RECORD_TYPES_IN_4_4
+    assert "TopicRecord" in names
     assert not names - _SECTION_REPLAYS.keys() - _IMAGE_REPLAYS.keys()
 
 

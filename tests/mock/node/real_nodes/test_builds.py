@@ -6,6 +6,7 @@ from kafkaproto.common.command_options import OptionError
 from mockcontroller import MockOnlyError
 from mockcontroller.node.plan import Plan
 from tests.support.mocks.controller_process import run_mock_controller
+from tests.support.releases import NEWEST_RELEASE
 
 
 @pytest.fixture
@@ -24,7 +25,9 @@ def list_nodes_of_build(**options):
     return [(node.node_id, node.release) for node in plan.nodes if plan.real_nodes.uses_build(node)]
 
 
-@pytest.mark.parametrize(("version", "release"), [("4.2.1-acme.3", "4.2"), ("3.9.0", "3.9"), ("9.0.0-SNAPSHOT", "4.4")])
+@pytest.mark.parametrize(
+    ("version", "release"), [("4.2.1-acme.3", "4.2"), ("3.9.0", "3.9"), ("9.0.0-SNAPSHOT", NEWEST_RELEASE)]
+)
 def test_release_of_the_build_is_the_default(make_build, version, release):
     assert list_nodes_of_build(kafka_home=make_build(version)) == [(3000, release)]
 
