@@ -14,7 +14,6 @@ from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
-from kafkaproto.protocol.frames import Request
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.pacing import collect_paced
@@ -244,8 +243,7 @@ def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str
     """Encode a request again, and explain its bytes. Raises `OptionError` if its version is unsupported."""
     schema_set = schemas_for(schema_set, one.api_key, one.api_version)
     try:
-        header_version = schema_set.request_header_version(one.api_key, one.api_version)
-        frame = schema_set.reencode_request(Request(one.header, header_version, one.body))
+        frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
     except KafkaProtoError as error:
         raise OptionError(f"this request can't be explained: {error}") from None
     return schema_set.explain_request(frame).to_json()
