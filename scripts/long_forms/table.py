@@ -37,14 +37,6 @@ _ALL_CLIENTS = (*KAFKA, GO, *NODE, require_program("cargo"))
 
 FORMS = (
     Form(
-        name="next-release-test",
-        area="codec",
-        summary="the quick tests after a rehearsed import of the next Kafka release",
-        command="python -m tests.repository.next_release_import",
-        needs=KAFKA,
-        duration="10 minutes",
-    ),
-    Form(
         name="fuzz",
         area="codec",
         summary="random and damaged input for the codec, many times as much as in the tests",
@@ -79,6 +71,14 @@ FORMS = (
         command="KAFKAPROTO_ROUNDS=2 PYTEST_TIMEOUT=0 pytest -q tests/codec/soak/test_large_captures.py",
         needs=(LINUX,),
         duration="3 minutes on busy cores",
+    ),
+    Form(
+        name="next-release-test",
+        area="codec",
+        summary="the quick tests after a rehearsed import of the next Kafka release",
+        command="python -m tests.repository.next_release_import",
+        needs=KAFKA,
+        duration="10 minutes",
     ),
     Form(
         name="differential",

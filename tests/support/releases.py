@@ -3,11 +3,14 @@
 from kafkaproto import SchemaSet
 from kafkaproto.protocol.releases import RELEASES, get_measured_version, is_since, release_facts, release_number
 from kafkaproto.schema.directories import BUNDLED_RELEASE
+from mockcontroller.options.table import DEFAULT_RELEASE
 
 NEWEST = BUNDLED_RELEASE
 """The newest release with its patch number, as real Kafka needs it."""
 NEWEST_RELEASE = RELEASES[-1]
 """The same without its patch number."""
+DEFAULT = get_measured_version(DEFAULT_RELEASE)
+"""The version of a mock without a release, and of its real brokers."""
 NEWEST_FACTS = release_facts(NEWEST)
 NEWEST_LEVEL = NEWEST_FACTS.latest_production_metadata_version
 UNSTABLE_LEVEL = NEWEST_FACTS.metadata_versions[-1]

@@ -25,7 +25,7 @@ from tests.support.commands import in_process
 from tests.support.releases import NEWEST_FACTS
 
 DEFAULT_NODE_ID = 3000
-FEATURE_COUNT = 1 + len(NEWEST_FACTS.features)
+FEATURE_COUNT = 7
 """The number of features in Kafka 4.2, including metadata.version."""
 METADATA_LEVELS = {"3.3": 7, "3.9": 21, "4.0": 25, "4.2": 29}
 """The metadata.version level of each release. A 4.0 controller supports those from 3.3 to its own."""
@@ -184,7 +184,9 @@ def test_unsafe_option_sends_an_unsafe_downgrade(upgraded_mock: MockController) 
 def test_rejected_release_downgrade_fails_every_feature(mock: MockController) -> None:
     code, out, err = run_at(mock, "downgrade", "--release-version", "3.7", "--dry-run")
     assert code == 1
-    assert err == f"{FEATURE_COUNT} out of {FEATURE_COUNT} operation(s) failed.\n"
+    # The tool sends each feature that it knows, including metadata.version.
+    count = len(NEWEST_FACTS.features) + 1
+    assert err == f"{count} out of {count} operation(s) failed.\n"
     assert out.startswith("Can not downgrade eligible.leader.replicas.version to 0.\n")
 
 

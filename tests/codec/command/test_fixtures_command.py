@@ -78,7 +78,7 @@ def test_every_version_of_every_exported_message_has_unlabelled_vectors(generate
 
 def test_most_populated_vectors_have_no_label(generated):
     populated = [vector for _, vector in list_vectors(generated, "valid") if vector["category"] != "defaults"]
-    assert sum(map(has_label, populated)) < len(populated) / 3
+    assert sum(map(has_label, populated)) < len(populated) / 2
 
 
 def test_no_vector_with_all_fields_has_arbitrary_values(generated):

@@ -34,7 +34,7 @@ from tests.mock.embedded.broker_metadata import ANY_PORT, parse_port, request_me
 from tests.mock.storage.broker_sample import BROKER
 from tests.support.kraft.metadata_directories import write_cluster_directory
 from tests.support.mocks.blocking_client import Client
-from tests.support.releases import NEWEST
+from tests.support.releases import DEFAULT
 
 DEFAULT_NODE_ID = 3000
 NODES = "3000=4.4,3001=4.4,3002=4.4"
@@ -173,7 +173,7 @@ def test_join_group_is_rejected_with_one_hint_about_real_brokers(caplog: pytest.
         bootstrap = mock.bootstrap
     (line,) = [message for message in caplog.messages if "real-kafka" in message]
     assert "--real-brokers" in line
-    assert line.endswith(f"real-kafka {NEWEST} broker --bootstrap-controller {bootstrap}")
+    assert line.endswith(f"real-kafka {DEFAULT} broker --bootstrap-controller {bootstrap}")
 
 
 def test_appending_to_a_list_without_a_default_is_a_server_error() -> None:

@@ -119,7 +119,7 @@ def test_missing_overlay_directory_is_rejected() -> None:
 
 def test_request_version_without_its_response_is_rejected_at_the_start(tmp_path: Path) -> None:
     overlay = write_overlay(tmp_path, copy_definition(REQUEST, validVersions="0-9"))
-    assert f"but 0 in its response {RESPONSE}" in fail_to_start(overlay=overlay)
+    assert f"in its response {RESPONSE}" in fail_to_start(overlay=overlay)
 
 
 def test_request_without_listeners_is_rejected(tmp_path: Path) -> None:

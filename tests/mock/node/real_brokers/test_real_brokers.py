@@ -19,7 +19,7 @@ from mockcontroller.node.ports import ListenError
 from mockcontroller.real_kafka.process import reserve_port, running_nodes
 from tests.support.adjacent_ports import reserve_adjacent_addresses
 from tests.support.mocks.control_port import control_port
-from tests.support.releases import NEWEST
+from tests.support.releases import DEFAULT
 
 COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--real-brokers=1"]
 
@@ -27,10 +27,10 @@ COMMAND = [sys.executable, "-m", "mockcontroller", "--listen=127.0.0.1:0", "--re
 @pytest.fixture
 def without_java(tmp_path, monkeypatch):
     """Set up a stub Kafka distribution, a JAVA_HOME that has no Java, and ``tmp`` as the temporary directory."""
-    for directory in ("bin", "tmp", f"kafka-{NEWEST}/lib"):
+    for directory in ("bin", "tmp", f"kafka-{DEFAULT}/lib"):
         (tmp_path / directory).mkdir(parents=True)
     for name in ("kafka_2.13", "kafka-tools", "kafka-clients"):
-        (tmp_path / f"kafka-{NEWEST}/lib/{name}-{NEWEST}.jar").touch()
+        (tmp_path / f"kafka-{DEFAULT}/lib/{name}-{DEFAULT}.jar").touch()
     monkeypatch.setenv("KAFKAPROTO_CACHE", str(tmp_path))
     monkeypatch.setenv("KAFKAPROTO_NO_CLASS_ARCHIVE", "1")
     monkeypatch.setenv("JAVA_HOME", str(tmp_path))
