@@ -15,6 +15,8 @@ NEWEST_FACTS = release_facts(NEWEST)
 NEWEST_LEVEL = NEWEST_FACTS.latest_production_metadata_version
 UNSTABLE_LEVEL = NEWEST_FACTS.metadata_versions[-1]
 """The highest metadata.version of the newest release, which is not for production."""
+VERSION_COUNT_OF_4_4 = 744
+"""The versions of all messages of Kafka 4.4.0. It is a floor, so that none drops out of a test unnoticed."""
 
 _MAJOR, _MINOR = release_number(NEWEST_RELEASE)
 NEXT_RELEASE = f"{_MAJOR}.{_MINOR + 1}"

@@ -254,7 +254,7 @@ def kafka_tools() -> GetKafkaTools:
 class StartRealNode(Protocol):
     """The type of ``real_broker`` and ``real_controller`` in a sync test. In a trio test the call is awaited.
 
-    ``version`` defaults to the newest release.
+    ``version`` defaults to that of a mock without ``release``.
     """
 
     def __call__(
@@ -308,11 +308,12 @@ def _provide_real_nodes(
         node_id: int | None = None,
         **server_properties: object,
     ) -> JoiningNode:
-        from kafkaproto.schema.directories import BUNDLED_RELEASE
+        from kafkaproto.protocol.releases import get_measured_version
+        from mockcontroller.options.table import DEFAULT_RELEASE
         from mockcontroller.real_kafka.quorum_member import join_mock
 
         if version is None:
-            version = BUNDLED_RELEASE
+            version = get_measured_version(DEFAULT_RELEASE)
         # This skips the test if the release is unavailable.
         kafka_tools(version)
         if node_id is None:

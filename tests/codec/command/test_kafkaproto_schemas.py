@@ -28,7 +28,6 @@ from tests.support.releases import get_versions
 FAILURE = 1
 USAGE_ERROR = 2
 
-"""The number of bundled definitions, which are those of Kafka 4.4.0."""
 HEADER_LINES = 1
 SETS_DIFFER = 1
 """The exit code of ``schemas diff`` if it finds differences."""

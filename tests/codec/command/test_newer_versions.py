@@ -247,3 +247,7 @@ def test_tap_forwards_newer_versions_and_names_the_option() -> None:
     assert metadata.endswith(f"{NOT_CHECKED} → {NOT_CHECKED}")
     assert errors.count(REASON) == 1
     assert "cannot rewrite the addresses in a response: Metadata version " in errors
+
+
+def test_decode_names_the_option_for_a_newer_request_frame(capsys: Capture) -> None:
+    assert REASON in run_failing(capsys, 1, "decode", "--request-frame", NEWER_REQUEST.hex())

@@ -5,7 +5,6 @@ from pathlib import Path
 from kafkaproto import SchemaSet
 from kafkaproto.schema.directories import bundled_directory
 
-# The totals over the message definitions of Kafka 4.4.0, which are the bundled set.
 DEFINITION_COUNT = len(list(bundled_directory().glob("*/*.json")))
 
 

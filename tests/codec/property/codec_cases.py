@@ -9,10 +9,10 @@ from contextlib import contextmanager
 from kafkaproto import Message
 from tests.support.codec.random_messages import PAIRS, ROUNDS
 from tests.support.recordings.corpora import walk_structs
+from tests.support.releases import VERSION_COUNT_OF_4_4
 from tests.support.seeding import SEED
 
 CASES_PER_VERSION = 3
-"""The number of versions of all messages in Kafka 4.4.0."""
 
 
 @contextmanager
@@ -28,7 +28,7 @@ def note_case(name: str, version: int, case_number: object, value: object = "") 
 def iter_cases(seed_label: str) -> Iterator[tuple[str, int, int, random.Random]]:
     """Yield name, version, case number and a seeded generator, several times for each message version."""
     print(f"KAFKAPROTO_SEED={SEED}")
-    assert PAIRS
+    assert len(PAIRS) >= VERSION_COUNT_OF_4_4
     for name, version in PAIRS:
         for case_number in range(CASES_PER_VERSION * ROUNDS):
             yield name, version, case_number, random.Random(f"{SEED} {seed_label} {name} {version} {case_number}")

@@ -16,10 +16,10 @@ import kafkaproto
 from kafkaproto import Message
 from tests.support.codec.random_messages import PAIRS, ROUNDS, random_message
 from tests.support.recordings.corpora import canonicalize, get_unknown_tags, walk_structs
+from tests.support.releases import VERSION_COUNT_OF_4_4
 from tests.support.seeding import SEED
 
 MESSAGES_PER_VERSION = 3
-"""The number of versions of all bundled messages. It is pinned so that none drops out of the test unnoticed."""
 
 
 def check_round_trips(message: Message, version: int) -> None:
@@ -67,7 +67,7 @@ def check_random_message(name: str, version: int, *, number: int) -> None:
 
 def test_every_message_version_round_trips() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
-    assert PAIRS
+    assert len(PAIRS) >= VERSION_COUNT_OF_4_4
     for name, version in PAIRS:
         for number in range(MESSAGES_PER_VERSION * ROUNDS):
             check_random_message(name, version, number=number)

@@ -9,7 +9,7 @@ from mockcontroller import MockController
 from mockcontroller.real_kafka import process
 from mockcontroller.real_kafka.quorum_member import JoiningNode
 from mockcontroller.testing.plugin import GetKafkaTools, StartRealNode
-from tests.support.releases import NEWEST
+from tests.support.releases import DEFAULT
 
 
 @pytest.fixture(autouse=True)
@@ -31,12 +31,12 @@ def _not_started(monkeypatch: pytest.MonkeyPatch) -> None:
 def test_fixtures_give_each_node_its_own_id(
     mock_controller: MockController, real_broker: StartRealNode, real_controller: StartRealNode
 ) -> None:
-    """By default brokers are numbered from 1, controllers from 3101, and the version is the newest."""
+    """By default brokers are numbered from 1, controllers from 3101, and the version is the default mock's."""
     nodes = [real_broker(mock_controller), real_broker(mock_controller, "4.2.1"), real_controller(mock_controller)]
     assert [(node.role, node.node_id, node.version) for node in nodes] == [
-        ("broker", 1, NEWEST),
+        ("broker", 1, DEFAULT),
         ("broker", 2, "4.2.1"),
-        ("controller", 3101, NEWEST),
+        ("controller", 3101, DEFAULT),
     ]
 
 

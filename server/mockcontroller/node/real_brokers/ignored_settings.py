@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.protocol.bootstrap_features import bootstrap_feature_levels
-from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, RELEASES
+from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
 from kafkaproto.schema.config_facts import config_facts
 from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.node.real_brokers.properties import OPTION
@@ -20,7 +20,7 @@ from mockcontroller.options.api_versions import list_api_versions
 from mockcontroller.options.controller_properties import CONTROLLER_PROPERTIES, describe_remedy
 from mockcontroller.options.listener_config import LOCAL_HOSTS
 from mockcontroller.options.property_names import LIMIT_PROPERTIES, format_property_value
-from mockcontroller.options.table import default_of, flag
+from mockcontroller.options.table import DEFAULT_RELEASE, default_of, flag
 
 if TYPE_CHECKING:
     from mockcontroller.node.plan import Plan
@@ -68,8 +68,8 @@ def _explain_ignored_property(node: NodeConfig, name: str, value: str) -> str | 
             return f"the cluster default of {cluster_default} takes precedence; use --override"
     elif name in config_facts("topic") and name not in config_facts("broker"):
         return "it is a topic config; set it on the topic, or use the broker's name for it"
-    elif name not in config_facts("broker") and node.facts.release == RELEASES[-1]:
-        # The names are those of the newest release, and an older one may have a similar property.
+    elif name not in config_facts("broker") and is_since(node.release, DEFAULT_RELEASE):
+        # The names are those of the newest release, and one before the default may have a similar property.
         for known_name in get_close_matches(name, config_facts("broker"), n=1, cutoff=_MISSPELLING_SIMILARITY):
             return f"Kafka has no such property; did you mean {known_name}?"
     return None

@@ -5,7 +5,6 @@ import pytest
 from kafkaproto.schema.config_facts import config_facts
 from mockcontroller.node.plan import Plan
 from mockcontroller.real_kafka.quorum_member import MANAGED_PROPERTIES
-from tests.support.releases import NEWEST_RELEASE
 
 
 @pytest.mark.parametrize(
@@ -23,7 +22,7 @@ from tests.support.releases import NEWEST_RELEASE
     ],
 )
 def test_an_ignored_property_gets_a_warning_with_its_remedy(entry, remedy, caplog):
-    Plan.of({"release": NEWEST_RELEASE, "real_brokers": 2, "real_broker_property": entry})
+    Plan.of({"real_brokers": 2, "real_broker_property": entry})
     (message,) = caplog.messages
     assert message.startswith(f"--real-broker-property {entry.partition('=')[0]} has no effect")
     assert remedy in message
