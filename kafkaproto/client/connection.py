@@ -149,9 +149,10 @@ class Connection:
         return cast("ApiVersionsResponse", await self._exchange(request, version, deadline))
 
     def version_of(self, request: type[Message]) -> int:
-        """Return the highest version of the request that both sides support, and a stable one if there is any.
+        """Return the highest version of the request that both sides support.
 
-        Raises ``UnsupportedByServerError`` if there is none.
+        An unstable version is returned only if it is the only common one. Raises ``UnsupportedByServerError`` if there
+        is no common version.
         """
         return sort_by_preference(request, self.list_common_versions(request))[0]
 

@@ -17,13 +17,16 @@ from kafkaproto.messages.base import Message, Struct
 
 
 def sort_by_preference(request: type[Message], versions: Iterable[int]) -> list[int]:
-    """Return the versions from the highest down, with an unstable one last, since a node's form of it may differ."""
+    """Return the versions from the highest down. An unstable one comes last, since its format may still change."""
     stable_versions = request.schema().stable_versions
     return sorted(versions, key=lambda version: (version in stable_versions, version), reverse=True)
 
 
 def choose_version(message: Message, versions: Iterable[int]) -> int:
-    """Return the most preferred version that can carry all of the message's values, or else the most preferred one."""
+    """Return the first version in order of preference that can carry all of the message's values.
+
+    If no version can, the first one is returned.
+    """
     preferred_versions = sort_by_preference(type(message), versions)
     for version in preferred_versions:
         try:

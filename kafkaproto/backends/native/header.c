@@ -1,7 +1,8 @@
 /* The header of a frame, written from the arguments of a call, since building an object would take as long again.
  *
- * `sources` has a pair for each field: first the plain ones, then the absent ones, then the tagged ones.  A pair is the
- * position of an argument or the key in a dict, and the value for a field that is not given.  The dict is the last argument. */
+ * `sources` has a pair (key, default) for each field: first the plain ones, then the absent ones, then the tagged ones.
+ * An integer key is the position of an argument.  A string is looked up in the last argument, which is a dict.  The field
+ * gets the default if the dict lacks the key, or if the key is None. */
 #include "wire.h"
 
 typedef struct {

@@ -69,7 +69,7 @@ def _explain_ignored_property(node: NodeConfig, name: str, value: str) -> str | 
     elif name in config_facts("topic") and name not in config_facts("broker"):
         return "it is a topic config; set it on the topic, or use the broker's name for it"
     elif name not in config_facts("broker") and is_since(node.release, DEFAULT_RELEASE):
-        # The names are those of the newest release, and one before the default may have a similar property.
+        # The names are those of the newest release. A release before the default one may have other names.
         for known_name in get_close_matches(name, config_facts("broker"), n=1, cutoff=_MISSPELLING_SIMILARITY):
             return f"Kafka has no such property; did you mean {known_name}?"
     return None

@@ -46,7 +46,7 @@ class RealNodeConfig(NamedTuple):
         return node.behaviour.patched or not self.is_patched
 
     def check_patch(self, node: NodeConfig) -> None:
-        """Raise ``MockOnlyError`` for a patched node, unless it is the build with its own guards."""
+        """Raise ``MockOnlyError`` for a patched node that the build does not run, or that sets ``guards``."""
         if not node.behaviour.patched:
             return
         if not self.uses_build(node):
