@@ -170,3 +170,9 @@ def test_each_of_several_lines_that_differ_only_in_numbers_is_required():
     lines = normalize_output("topic-1\ntopic-2\ntopic-3", ports=())
 
     assert StableLines(lines, lines).difference(["topic-1", "topic-3"]) == ["missing output: topic-2"]
+
+
+def test_uuid_without_hyphens_may_vary_although_all_references_begin_with_a_digit():
+    first, second, later = (normalize_output(f"request {start}{'7e' * 15}", ports=[]) for start in ("1a", "2b", "c3"))
+
+    assert StableLines(first, second).matches(later)

@@ -15,7 +15,7 @@ from everyfault.process.secrets import hide_secrets
 # Kafka prints a UUID as 22 characters of base64, of which the last encodes only two bits. The pattern requires a
 # capital letter, so that it does not match an ordinary long word.
 _BASE64_UUID = r"(?=[\w-]*[A-Z])[\w-]{21}[AQgw]"
-_HEX_UUID = r"[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}"
+_HEX_UUID = r"[0-9a-f]{8}(?:-?[0-9a-f]{4}){3}-?[0-9a-f]{12}"
 _UUID = rf"(?<![\w-])(?:{_BASE64_UUID}|{_HEX_UUID})(?![\w-])"
 _TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
 _EPOCH_MILLISECONDS = r"\b1\d{12}\b"
