@@ -11,10 +11,10 @@ from operator import attrgetter
 from typing import TypeVar
 
 from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
-from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError, OutcomeUnknownError
-from kafkaproto.client.item_calls import ItemAdmin, find_error
+from kafkaproto.client.item_calls import call_for_items, find_error
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.messages import (
     CreateAclsRequest,
@@ -52,80 +52,68 @@ _PERMISSIONS = _index_members(AclPermission)
 _PATTERN_TYPES = _index_members(PatternType)
 
 
-class AclsAdmin(ItemAdmin):
-    """Adds the ACL calls to the admin client."""
+async def create_acls(
+    router: RequestRouter, acls: AclBinding | Iterable[AclBinding]
+) -> Mapping[AclBinding, ClientError | None]:
+    """Create ACLs, and return the error of each."""
+    api = "CreateAcls"
+    bindings = [acls] if isinstance(acls, AclBinding) else list(acls)
+    _reject_enum_values("acls", bindings, _INVALID_IN_ACLS)
 
-    @check_arguments
-    async def create_acls(self, acls: AclBinding | Iterable[AclBinding]) -> Mapping[AclBinding, ClientError | None]:
-        """Create ACLs, and return the error of each.
+    async def send(
+        connection: Connection, pending: Sequence[AclBinding], deadline: float
+    ) -> Sequence[AdminError | None]:
+        request = CreateAclsRequest(creations=[_build_creation(acl) for acl in pending])
+        response = await connection.request(request, CreateAclsResponse, deadline)
+        return [find_error(api, result, connection) for result in response.results]
 
-        The error is ``None`` if the ACL was created or already existed. The errors include INVALID_REQUEST,
-        CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer.
-        """
-        api = "CreateAcls"
-        bindings = [acls] if isinstance(acls, AclBinding) else list(acls)
-        _reject_enum_values("acls", bindings, _INVALID_IN_ACLS)
+    # Creating an ACL again succeeds, so a retry needs no verification.
+    results = await call_for_items(router, api, bindings, send, writes=True)
+    return results.by_item
 
-        async def send(
-            connection: Connection, pending: Sequence[AclBinding], deadline: float
-        ) -> Sequence[AdminError | None]:
-            request = CreateAclsRequest(creations=[_build_creation(acl) for acl in pending])
-            response = await connection.request(request, CreateAclsResponse, deadline)
-            return [find_error(api, result, connection) for result in response.results]
 
-        # Creating an ACL again succeeds, so a retry needs no verification.
-        results = await self._call_for_items(api, bindings, send, writes=True)
-        return results.by_item
+async def describe_acls(
+    router: RequestRouter, acl_filter: AclBindingFilter | AclBinding | None = None
+) -> Sequence[AclBinding]:
+    """Return the ACLs that match the filter, or all ACLs, ordered by resource."""
+    selector = acl_filter or AclBindingFilter()
+    _reject_enum_values("acl_filter", [selector], _INVALID_IN_FILTERS)
+    return await router.call_with_retries(partial(_read_acls, router, selector))
 
-    @check_arguments
-    async def describe_acls(self, acl_filter: AclBindingFilter | AclBinding | None = None) -> Sequence[AclBinding]:
-        """Return the ACLs that match the filter, or all ACLs, ordered by resource.
 
-        The errors are CLUSTER_AUTHORIZATION_FAILED, and SECURITY_DISABLED without an authorizer. A node may show a
-        change a moment after the call that made it has returned.
-        """
-        selector = acl_filter or AclBindingFilter()
-        _reject_enum_values("acl_filter", [selector], _INVALID_IN_FILTERS)
-        return await self._call_with_retries(partial(self._read_acls, selector))
+async def delete_acls(
+    router: RequestRouter, filters: AclBindingFilter | AclBinding | Iterable[AclBindingFilter | AclBinding]
+) -> Mapping[AclBindingFilter | AclBinding, Sequence[AclBinding] | ClientError]:
+    """Delete every ACL that a filter matches, and return the deleted ACLs or the error of each filter."""
+    api = "DeleteAcls"
+    selectors = [filters] if isinstance(filters, _Selector) else list(filters)
+    _reject_enum_values("filters", selectors, _INVALID_IN_FILTERS)
 
-    @check_arguments
-    async def delete_acls(
-        self, filters: AclBindingFilter | AclBinding | Iterable[AclBindingFilter | AclBinding]
-    ) -> Mapping[AclBindingFilter | AclBinding, Sequence[AclBinding] | ClientError]:
-        """Delete every ACL that a filter matches, and return the deleted ACLs or the error of each filter.
+    async def send(
+        connection: Connection, pending: Sequence[_Selector], deadline: float
+    ) -> Sequence[Sequence[AclBinding] | AdminError]:
+        request = DeleteAclsRequest(filters=[_build_filter(DeleteAclsFilter, selector) for selector in pending])
+        response = await connection.request(request, DeleteAclsResponse, deadline)
+        return [_convert_deletion(api, result, connection) for result in response.filter_results]
 
-        An ``AclBinding`` matches only itself, and ``AclBindingFilter()`` matches every ACL. The errors are the same as
-        for ``create_acls``, plus ``OutcomeUnknownError`` if the ACLs are gone but the response that listed them was
-        lost.
-        """
-        api = "DeleteAcls"
-        selectors = [filters] if isinstance(filters, _Selector) else list(filters)
-        _reject_enum_values("filters", selectors, _INVALID_IN_FILTERS)
+    results = await call_for_items(router, api, selectors, send, writes=True)
 
-        async def send(
-            connection: Connection, pending: Sequence[_Selector], deadline: float
-        ) -> Sequence[Sequence[AclBinding] | AdminError]:
-            request = DeleteAclsRequest(filters=[_build_filter(DeleteAclsFilter, selector) for selector in pending])
-            response = await connection.request(request, DeleteAclsResponse, deadline)
-            return [_convert_deletion(api, result, connection) for result in response.filter_results]
+    # An earlier DescribeAcls could not complete the list: even the active controller's authorizer may lag.
+    reason = f"no ACL matches any more, but a retry of {api} does not list those that an earlier attempt deleted"
+    for selector in results.in_doubt:
+        if not isinstance(results.by_item[selector], ClientError):
+            results.by_item[selector] = OutcomeUnknownError(reason)
+    return results.by_item
 
-        results = await self._call_for_items(api, selectors, send, writes=True)
 
-        # An earlier DescribeAcls could not complete the list: even the active controller's authorizer may lag.
-        reason = f"no ACL matches any more, but a retry of {api} does not list those that an earlier attempt deleted"
-        for selector in results.in_doubt:
-            if not isinstance(results.by_item[selector], ClientError):
-                results.by_item[selector] = OutcomeUnknownError(reason)
-        return results.by_item
+async def _read_acls(router: RequestRouter, selector: _Selector, deadline: float) -> Sequence[AclBinding]:
+    connection = await router.connect_for_writing(deadline)
+    request = _build_filter(DescribeAclsRequest, selector)
+    response = await connection.request(request, DescribeAclsResponse, deadline)
+    check("DescribeAcls", response.error_code, response.error_message, connection)
 
-    async def _read_acls(self, selector: _Selector, deadline: float) -> Sequence[AclBinding]:
-        connection = await self._connect_for_writing(deadline)
-        request = _build_filter(DescribeAclsRequest, selector)
-        response = await connection.request(request, DescribeAclsResponse, deadline)
-        check("DescribeAcls", response.error_code, response.error_message, connection)
-
-        acls = [_convert_acl(resource, entry) for resource in response.resources for entry in resource.acls]
-        return sorted(acls, key=_ACL_ORDER)
+    acls = [_convert_acl(resource, entry) for resource in response.resources for entry in resource.acls]
+    return sorted(acls, key=_ACL_ORDER)
 
 
 def _reject_enum_values(argument: str, selectors: Sequence[_Selector], invalid_names: Collection[str]) -> None:

@@ -127,34 +127,93 @@ class AdminClient(Asyncio):
             on_warning=on_warning,
         )
 
-    async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
-        """Return the iteration count of each credential, by user and mechanism.
+    async def describe_metadata_quorum(self) -> QuorumInfo:
+        """Return the state of the quorum, as its leader sees it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
+        return await self._do(self._admin.describe_metadata_quorum)
 
-        Without ``user``, all users are described. Requires bootstrap servers.
+    async def add_raft_voter(
+        self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
+    ) -> None:
+        """Promote an observer to a voter, and wait until the change is committed.
+
+        The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
+        if the leader can't reach the observer or another change is still under way.
         """
-        return await self._do(self._admin.describe_scram_credentials, user)
+        return await self._do(self._admin.add_raft_voter, voter_id, directory_id, endpoints)
 
-    async def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
-        """Create or replace a credential. ``mechanism`` is SCRAM-SHA-256 or SCRAM-SHA-512."""
-        return await self._do(self._admin.set_scram_credential, user, mechanism, password, iterations=iterations)
+    async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
+        """Demote a voter to an observer, and wait until the change is committed.
 
-    async def delete_scram_credential(self, user: str, mechanism: str) -> None:
-        """Delete a credential. The error can be RESOURCE_NOT_FOUND."""
-        return await self._do(self._admin.delete_scram_credential, user, mechanism)
-
-    async def describe_client_quotas(
-        self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
-    ) -> Sequence[ClientQuota]:
-        """Return the quotas of the entities that match.
-
-        An entity matches if it has the names in ``entity``, any name for each entity type in ``any_name``, and no
-        other entity type. Requires bootstrap servers.
+        The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
+        REQUEST_TIMED_OUT if another change is still under way.
         """
-        return await self._do(self._admin.describe_client_quotas, entity, any_name=any_name)
+        return await self._do(self._admin.remove_raft_voter, voter_id, directory_id)
 
-    async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
-        """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
-        return await self._do(self._admin.alter_client_quotas, entity, values)
+    async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
+        """Return one node's view of the features.
+
+        Without ``node_id``, the active controller or any broker is asked. Raises ``NotReadyError`` if no node of that
+        id is listed.
+        """
+        return await self._do(self._admin.describe_features, node_id)
+
+    async def has_dynamic_quorum(self) -> bool:
+        """Return whether kraft.version 1 is in effect.
+
+        The finalized level does not show this, since Kafka 3.9 and 4.0 accept level 1 and keep a static quorum.
+        """
+        return await self._do(self._admin.has_dynamic_quorum)
+
+    async def update_features(
+        self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
+    ) -> Mapping[str, AdminError | None]:
+        """Finalize feature levels, and return the error of each feature.
+
+        The error is ``None`` if the controller accepted the level. A mapping from features to levels is an upgrade.
+
+        Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
+        is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
+
+        Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
+        and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
+        """
+        return await self._do(self._admin.update_features, updates, validate_only=validate_only)
+
+    async def create_topics(
+        self, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
+    ) -> Mapping[str, ClientError | None]:
+        """Create topics, and return the error of each topic by name.
+
+        The error is ``None`` if the controller has created the topic. A topic that is given only by name takes the
+        cluster's defaults. The errors include TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR, INVALID_CONFIG and
+        TOPIC_AUTHORIZATION_FAILED.
+        """
+        return await self._do(self._admin.create_topics, topics, validate_only=validate_only)
+
+    async def describe_topics(self, names: str | Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
+        """Return the description of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION.
+
+        Requires bootstrap servers. A broker may show a change a moment after the call that made it has returned.
+        """
+        return await self._do(self._admin.describe_topics, names)
+
+    async def create_partitions(
+        self, counts: Mapping[str, int], *, validate_only: bool = False
+    ) -> Mapping[str, ClientError | None]:
+        """Increase each topic's partition count to the given total, and return the error of each topic by name.
+
+        The error is ``None`` on success. The errors include UNKNOWN_TOPIC_OR_PARTITION, and INVALID_PARTITIONS if the
+        topic already has that many partitions or more.
+        """
+        return await self._do(self._admin.create_partitions, counts, validate_only=validate_only)
+
+    async def delete_topics(self, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
+        """Delete topics, and return the error of each topic by name.
+
+        The error is ``None`` if the controller has deleted the topic. The errors include UNKNOWN_TOPIC_OR_PARTITION,
+        TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
+        """
+        return await self._do(self._admin.delete_topics, names)
 
     async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
         """Return all configs of the resource, ordered by name.
@@ -203,42 +262,6 @@ class AdminClient(Asyncio):
         """
         return await self._do(self._admin.list_groups)
 
-    async def create_topics(
-        self, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
-    ) -> Mapping[str, ClientError | None]:
-        """Create topics, and return the error of each topic by name.
-
-        The error is ``None`` if the controller has created the topic. A topic that is given only by name takes the
-        cluster's defaults. The errors include TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR, INVALID_CONFIG and
-        TOPIC_AUTHORIZATION_FAILED.
-        """
-        return await self._do(self._admin.create_topics, topics, validate_only=validate_only)
-
-    async def describe_topics(self, names: str | Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
-        """Return the description of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION.
-
-        Requires bootstrap servers. A broker may show a change a moment after the call that made it has returned.
-        """
-        return await self._do(self._admin.describe_topics, names)
-
-    async def create_partitions(
-        self, counts: Mapping[str, int], *, validate_only: bool = False
-    ) -> Mapping[str, ClientError | None]:
-        """Increase each topic's partition count to the given total, and return the error of each topic by name.
-
-        The error is ``None`` on success. The errors include UNKNOWN_TOPIC_OR_PARTITION, and INVALID_PARTITIONS if the
-        topic already has that many partitions or more.
-        """
-        return await self._do(self._admin.create_partitions, counts, validate_only=validate_only)
-
-    async def delete_topics(self, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
-        """Delete topics, and return the error of each topic by name.
-
-        The error is ``None`` if the controller has deleted the topic. The errors include UNKNOWN_TOPIC_OR_PARTITION,
-        TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
-        """
-        return await self._do(self._admin.delete_topics, names)
-
     async def create_acls(self, acls: AclBinding | Iterable[AclBinding]) -> Mapping[AclBinding, ClientError | None]:
         """Create ACLs, and return the error of each.
 
@@ -266,54 +289,31 @@ class AdminClient(Asyncio):
         """
         return await self._do(self._admin.delete_acls, filters)
 
-    async def describe_features(self, node_id: int | None = None) -> NodeApiVersions:
-        """Return one node's view of the features.
+    async def describe_client_quotas(
+        self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
+    ) -> Sequence[ClientQuota]:
+        """Return the quotas of the entities that match.
 
-        Without ``node_id``, the active controller or any broker is asked. Raises ``NotReadyError`` if no node of that
-        id is listed.
+        An entity matches if it has the names in ``entity``, any name for each entity type in ``any_name``, and no
+        other entity type. Requires bootstrap servers.
         """
-        return await self._do(self._admin.describe_features, node_id)
+        return await self._do(self._admin.describe_client_quotas, entity, any_name=any_name)
 
-    async def has_dynamic_quorum(self) -> bool:
-        """Return whether kraft.version 1 is in effect.
+    async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
+        """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
+        return await self._do(self._admin.alter_client_quotas, entity, values)
 
-        The finalized level does not show this, since Kafka 3.9 and 4.0 accept level 1 and keep a static quorum.
+    async def describe_scram_credentials(self, user: str | None = None) -> Mapping[str, Mapping[str, int]]:
+        """Return the iteration count of each credential, by user and mechanism.
+
+        Without ``user``, all users are described. Requires bootstrap servers.
         """
-        return await self._do(self._admin.has_dynamic_quorum)
+        return await self._do(self._admin.describe_scram_credentials, user)
 
-    async def update_features(
-        self, updates: Sequence[FeatureUpdate] | Mapping[str, int], *, validate_only: bool = False
-    ) -> Mapping[str, AdminError | None]:
-        """Finalize feature levels, and return the error of each feature.
+    async def set_scram_credential(self, user: str, mechanism: str, password: str, *, iterations: int = 4096) -> None:
+        """Create or replace a credential. ``mechanism`` is SCRAM-SHA-256 or SCRAM-SHA-512."""
+        return await self._do(self._admin.set_scram_credential, user, mechanism, password, iterations=iterations)
 
-        The error is ``None`` if the controller accepted the level. A mapping from features to levels is an upgrade.
-
-        Kafka raises kraft.version irreversibly even when it rejects another feature of the request, so such a request
-        is validated first. `has_dynamic_quorum` shows whether kraft.version took effect.
-
-        Raises ``AdminError`` if the whole request is rejected; INVALID_UPDATE_VERSION names the first blocked feature
-        and the blocking node. Raises ``UnsupportedByServerError`` for servers before 3.3.
-        """
-        return await self._do(self._admin.update_features, updates, validate_only=validate_only)
-
-    async def describe_metadata_quorum(self) -> QuorumInfo:
-        """Return the state of the quorum, as its leader sees it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
-        return await self._do(self._admin.describe_metadata_quorum)
-
-    async def add_raft_voter(
-        self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
-    ) -> None:
-        """Promote an observer to a voter, and wait until the change is committed.
-
-        The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
-        if the leader can't reach the observer or another change is still under way.
-        """
-        return await self._do(self._admin.add_raft_voter, voter_id, directory_id, endpoints)
-
-    async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
-        """Demote a voter to an observer, and wait until the change is committed.
-
-        The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
-        REQUEST_TIMED_OUT if another change is still under way.
-        """
-        return await self._do(self._admin.remove_raft_voter, voter_id, directory_id)
+    async def delete_scram_credential(self, user: str, mechanism: str) -> None:
+        """Delete a credential. The error can be RESOURCE_NOT_FOUND."""
+        return await self._do(self._admin.delete_scram_credential, user, mechanism)

@@ -2,12 +2,8 @@
 
 Brokers, topics, groups and subscriptions to client metrics have configs.
 
-    async with ConfigsAdmin(bootstrap_controllers="127.0.0.1:9093") as admin:
-        await admin.alter_configs(Resource(ConfigResourceType.BROKER, ""), [ConfigChange("log.cleaner.threads", "2")])
-
 The configs of one broker are read from that broker, and changed through it. With bootstrap controllers, the active
-controller changes them, for any broker that is registered. Loggers are read and changed at their own node. Calls are
-retried like all calls of `AdminClient`.
+controller changes them, for any broker that is registered. Loggers are read and changed at their own node.
 """
 
 from __future__ import annotations
@@ -16,24 +12,17 @@ import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, fields
 
-from kafkaproto.client.arguments import check_arguments
-from kafkaproto.client.cluster import ClusterAdmin
-from kafkaproto.client.cluster_description import BROKERS, is_broker
+from kafkaproto.client.cluster_description import BROKERS
 from kafkaproto.client.config import format_value
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ConfigError, ProtocolError, UnsupportedByServerError
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import ConfigOperation, ConfigResourceType, ConfigSource
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
     IncrementalAlterConfigsRequest,
     IncrementalAlterConfigsResponse,
-    ListConfigResourcesRequest,
-    ListConfigResourcesResponse,
-    ListGroupsRequest,
-    ListGroupsResponse,
-    MetadataRequest,
-    MetadataResponse,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
@@ -44,8 +33,6 @@ _FINAL_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
 """Kafka counts this error as retriable, but here it means that the topic does not exist."""
 _SOURCES_FIRST_VERSION = 1
 """DescribeConfigs 0 returns neither sources nor synonyms."""
-_TYPES_FIRST_VERSION = 1
-"""Version 0 of ListConfigResources, then named ListClientMetricsResources, only lists subscriptions."""
 
 _ConfigValues = Mapping[str, str | int | float | bool | None]
 
@@ -162,158 +149,80 @@ def _convert_config(config: DescribeConfigsResourceResult) -> ConfigEntry:
     )
 
 
-class ConfigsAdmin(ClusterAdmin):
-    """Adds the config calls to the admin client."""
+async def describe_configs(router: RequestRouter, resource: Resource | str) -> Sequence[ConfigEntry]:
+    """Return all configs of the resource, ordered by name."""
+    api = "DescribeConfigs"
+    resource = _to_resource(resource)
 
-    @check_arguments
-    async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
-        """Return all configs of the resource, ordered by name.
+    async def attempt(deadline: float) -> Sequence[ConfigEntry]:
+        connection = await _connect_for_configs(router, resource, deadline, at_own_node=True)
+        if connection.version_of(DescribeConfigsRequest) < _SOURCES_FIRST_VERSION:
+            raise UnsupportedByServerError(connection.address, api, "it does not return config sources")
 
-        A string is the name of a topic. Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or
-        CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
-        """
-        api = "DescribeConfigs"
-        resource = _to_resource(resource)
+        wire_resource = DescribeConfigsResource(
+            resource_type=resource.type, resource_name=resource.name, configuration_keys=None
+        )
+        request = DescribeConfigsRequest(resources=[wire_resource], include_synonyms=True)
+        response = await connection.request(request, DescribeConfigsResponse, deadline)
 
-        async def attempt(deadline: float) -> Sequence[ConfigEntry]:
-            connection = await self._connect_for_configs(resource, deadline, at_own_node=True)
-            if connection.version_of(DescribeConfigsRequest) < _SOURCES_FIRST_VERSION:
-                raise UnsupportedByServerError(connection.address, api, "it does not return config sources")
+        for result in response.results:
+            if (result.resource_type, result.resource_name) == (resource.type, resource.name):
+                check(api, result.error_code, result.error_message, connection)
+                return sorted(map(_convert_config, result.configs), key=lambda entry: entry.name)
+        raise ProtocolError(connection.address, f"{api} has no result for the resource")
 
-            wire_resource = DescribeConfigsResource(
-                resource_type=resource.type, resource_name=resource.name, configuration_keys=None
-            )
-            request = DescribeConfigsRequest(resources=[wire_resource], include_synonyms=True)
-            response = await connection.request(request, DescribeConfigsResponse, deadline)
+    return await router.call_with_retries(attempt, final=_FINAL_ERRORS)
 
-            for result in response.results:
-                if (result.resource_type, result.resource_name) == (resource.type, resource.name):
-                    check(api, result.error_code, result.error_message, connection)
-                    return sorted(map(_convert_config, result.configs), key=lambda entry: entry.name)
+
+async def alter_configs(
+    router: RequestRouter,
+    resource: Resource | str,
+    changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
+    *,
+    validate_only: bool = False,
+) -> None:
+    """Apply these changes to the resource's configs atomically."""
+    api = "IncrementalAlterConfigs"
+    resource = _to_resource(resource)
+    configs = _build_changes(changes)
+
+    async def attempt(deadline: float) -> None:
+        # The active controller can change any broker's configs, but only a node itself can change its loggers.
+        at_own_node = router.endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
+        connection = await _connect_for_configs(router, resource, deadline, at_own_node=at_own_node)
+
+        wire_resource = AlterConfigsResource(resource_type=resource.type, resource_name=resource.name, configs=configs)
+        request = IncrementalAlterConfigsRequest(resources=[wire_resource], validate_only=validate_only)
+        response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
+
+        if not response.responses:
             raise ProtocolError(connection.address, f"{api} has no result for the resource")
+        for result in response.responses:
+            if result.error_code:
+                secret_names = select_secret_names((config.name for config in configs), resource.type)
+                secrets = (config.value for config in configs if config.name in secret_names)
+                message = redact_values(result.error_message or "", secrets)
+                raise AdminError(api, result.error_code, message, connection.address)
 
-        return await self._call_with_retries(attempt, final=_FINAL_ERRORS)
+    written_api = None if validate_only else api
+    await router.call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
 
-    @check_arguments
-    async def alter_configs(
-        self,
-        resource: Resource | str,
-        changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
-        *,
-        validate_only: bool = False,
-    ) -> None:
-        """Apply these changes to the resource's configs atomically.
 
-        A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
+async def _connect_for_configs(
+    router: RequestRouter, resource: Resource, deadline: float, *, at_own_node: bool
+) -> Connection:
+    """Connect to the node that handles the resource's configs.
 
-        Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
-        UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. The error message never contains the value of a
-        sensitive or unknown config, even if the server's message did.
-        """
-        api = "IncrementalAlterConfigs"
-        resource = _to_resource(resource)
-        configs = _build_changes(changes)
-
-        async def attempt(deadline: float) -> None:
-            # The active controller can change any broker's configs, but only a node itself can change its loggers.
-            at_own_node = self._endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
-            connection = await self._connect_for_configs(resource, deadline, at_own_node=at_own_node)
-
-            wire_resource = AlterConfigsResource(
-                resource_type=resource.type, resource_name=resource.name, configs=configs
-            )
-            request = IncrementalAlterConfigsRequest(resources=[wire_resource], validate_only=validate_only)
-            response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
-
-            if not response.responses:
-                raise ProtocolError(connection.address, f"{api} has no result for the resource")
-            for result in response.responses:
-                if result.error_code:
-                    secret_names = select_secret_names((config.name for config in configs), resource.type)
-                    secrets = (config.value for config in configs if config.name in secret_names)
-                    message = redact_values(result.error_message or "", secrets)
-                    raise AdminError(api, result.error_code, message, connection.address)
-
-        written_api = None if validate_only else api
-        await self._call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
-
-    async def list_topics(self) -> Sequence[str]:
-        """Return the names of all topics, including Kafka's internal topics.
-
-        Raises ``UnsupportedByServerError`` if a controller is asked.
-        """
-
-        async def attempt(deadline: float) -> Sequence[str]:
-            connection = await self._connect_for_metadata(deadline)
-            request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
-            response = await connection.request(request, MetadataResponse, deadline)
-            check("Metadata", response.error_code, message=None, connection=connection)
-            return sorted(topic.name for topic in response.topics if topic.name is not None and not topic.error_code)
-
-        return await self._call_with_retries(attempt)
-
-    @check_arguments
-    async def list_config_resources(self, resource_type: ConfigResourceType) -> Sequence[str]:
-        """Return the names of all resources of this type that have configs (KIP-1142).
-
-        The type is GROUP or CLIENT_METRICS. Raises ``UnsupportedByServerError`` if a controller is asked, or a broker
-        that is too old.
-        """
-        api = "ListConfigResources"
-
-        async def attempt(deadline: float) -> Sequence[str]:
-            connection = await self._connect_to_any(deadline)
-            version = connection.version_of(ListConfigResourcesRequest)
-            request = ListConfigResourcesRequest()
-            if version >= _TYPES_FIRST_VERSION:
-                request.resource_types = [resource_type]
-            elif resource_type is not ConfigResourceType.CLIENT_METRICS:
-                raise UnsupportedByServerError(connection.address, api, "it lists only client metrics")
-
-            response = await connection.request(request, ListConfigResourcesResponse, deadline)
-            check(api, response.error_code, message=None, connection=connection)
-            return sorted([resource.resource_name for resource in response.config_resources])
-
-        return await self._call_with_retries(attempt)
-
-    async def list_groups(self) -> Sequence[str]:
-        """Return the ids of all groups that any broker coordinates.
-
-        Raises ``UnsupportedByServerError`` if a controller is asked.
-        """
-
-        async def attempt(deadline: float) -> Sequence[str]:
-            cluster = await self._read_description(deadline)
-            group_ids: set[str] = set()
-            for node in cluster.nodes:
-                connection = await self._connect_to_node(node, deadline)
-                response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
-                check("ListGroups", response.error_code, message=None, connection=connection)
-                group_ids.update([group.group_id for group in response.groups])
-            return sorted(group_ids)
-
-        return await self._call_with_retries(attempt)
-
-    async def _connect_for_metadata(self, deadline: float) -> Connection:
-        connection = await self._connect_to_any(deadline)
-        if not is_broker(connection):
-            reason = "it is a controller, and only brokers list and describe topics"
-            raise UnsupportedByServerError(connection.address, "Metadata", reason)
-        return connection
-
-    async def _connect_for_configs(self, resource: Resource, deadline: float, *, at_own_node: bool) -> Connection:
-        """Connect to the node that handles the resource's configs.
-
-        With ``at_own_node``, a resource that belongs to one node is handled by that node. Any other resource is handled
-        by the node that accepts changes.
-        """
-        is_node_resource = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
-        # An empty name stands for the defaults of all brokers.
-        belongs_to_one_node = is_node_resource and bool(resource.name)
-        if not (at_own_node and belongs_to_one_node):
-            return await self._connect_for_writing(deadline)
-        try:
-            node_id = int(resource.name)
-        except ValueError:
-            raise ConfigError("resource", f"the name of a broker is its id, not {resource.name!r}") from None
-        return await self._connect_to_listed(node_id, deadline)
+    With ``at_own_node``, a resource that belongs to one node is handled by that node. Any other resource is handled
+    by the node that accepts changes.
+    """
+    is_node_resource = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
+    # An empty name stands for the defaults of all brokers.
+    belongs_to_one_node = is_node_resource and bool(resource.name)
+    if not (at_own_node and belongs_to_one_node):
+        return await router.connect_for_writing(deadline)
+    try:
+        node_id = int(resource.name)
+    except ValueError:
+        raise ConfigError("resource", f"the name of a broker is its id, not {resource.name!r}") from None
+    return await router.connect_to_listed(node_id, deadline)

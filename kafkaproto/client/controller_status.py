@@ -8,18 +8,21 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 
 import trio
 
 from kafkaproto.client import fetch_activity
 from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, read_description
 from kafkaproto.client.endpoint_probe import VACATED, Occupant, probe_endpoint
 from kafkaproto.client.errors import ClientError, GuardError, NotReadyError
 from kafkaproto.client.fetching_brokers import explains_fetches, read_roles, select_broker_addresses
 from kafkaproto.client.metadata_lag import wait_for_metadata
-from kafkaproto.client.quorum import QuorumAdmin
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.views import Node
 from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import RegisterBrokerRecord, UnregisterControllerRequest
@@ -45,114 +48,120 @@ def reject_voter(quorum: QuorumInfo, controller_id: int) -> None:
     raise GuardError(f"it is {role}; first remove it from {STATIC_VOTERS} on every node")
 
 
-class ControllerStatusAdmin(QuorumAdmin):
-    """Adds the reads around the retirement of a controller to the admin client."""
+async def require_unregister_api(router: RequestRouter) -> None:
+    """Raise ``UnsupportedByServerError`` unless the node that accepts changes advertises API key 94."""
 
-    async def require_unregister_api(self) -> None:
-        """Raise ``UnsupportedByServerError`` unless the node that accepts changes advertises API key 94."""
+    async def attempt(deadline: float) -> None:
+        connection = await router.connect_for_writing(deadline)
+        connection.version_of(UnregisterControllerRequest)
 
-        async def attempt(deadline: float) -> None:
-            connection = await self._connect_for_writing(deadline)
-            connection.version_of(UnregisterControllerRequest)
+    await router.call_with_retries(attempt)
 
-        await self._call_with_retries(attempt)
 
-    async def is_registered(self, controller_id: int) -> bool | None:
-        """Return whether the active controller lists this id, or ``None`` through brokers, which list no controller."""
-        if self._endpoint_type == BROKERS:
-            return None
+async def is_registered(router: RequestRouter, controller_id: int) -> bool | None:
+    """Return whether the active controller lists this id, or ``None`` through brokers, which list no controller."""
+    if router.endpoint_type == BROKERS:
+        return None
 
-        async def attempt(deadline: float) -> bool:
-            connection = await self._connect_for_writing(deadline)
-            cluster = await read_description(connection, CONTROLLERS, deadline)
-            return cluster.node(controller_id) is not None
+    async def attempt(deadline: float) -> bool:
+        connection = await router.connect_for_writing(deadline)
+        cluster = await read_description(connection, CONTROLLERS, deadline)
+        return cluster.node(controller_id) is not None
 
-        return await self._call_with_retries(attempt)
+    return await router.call_with_retries(attempt)
 
-    async def sees_registration_remain(self, controller_id: int) -> bool:
-        """Return whether the registration is seen to outlast UnregisterController. A failed read sees nothing."""
-        with trio.move_on_after(_READ_BACK_TIMEOUT_S), suppress(ClientError):
-            if self._endpoint_type == BROKERS:
-                return await self._call_with_retries(self._can_only_mark)
 
-            give_up_time = trio.current_time() + _PUBLISH_S
-            while await self.is_registered(controller_id):
-                if trio.current_time() >= give_up_time:
-                    return True
-                await trio.sleep(_POLL_S)
-        return False
+async def sees_registration_remain(router: RequestRouter, controller_id: int) -> bool:
+    """Return whether the registration is seen to outlast UnregisterController. A failed read sees nothing."""
+    with trio.move_on_after(_READ_BACK_TIMEOUT_S), suppress(ClientError):
+        if router.endpoint_type == BROKERS:
+            return await router.call_with_retries(partial(_can_only_mark, router))
 
-    async def _can_only_mark(self, deadline: float) -> bool:
-        """Return whether a broker shows a metadata.version that has no record for deleting a registration."""
-
-        def is_too_low(levels: Mapping[str, int]) -> bool:
-            return levels.get(METADATA_VERSION, CONTROLLER_UNREGISTRATION_LEVEL) < CONTROLLER_UNREGISTRATION_LEVEL
-
-        connection = await self._connect_for_writing(deadline)
-        if not is_too_low(connection.versions.finalized_features):
-            return False
-        # A plan unregisters right after it has raised the level, which this broker may not have applied yet.
-        quorum = await self._read_log_end(deadline)
-        try:
-            versions = await wait_for_metadata(connection, quorum.high_watermark, deadline)
-        except NotReadyError:
-            return False
-        return is_too_low(versions.finalized_features)
-
-    async def list_fetchers(self, quorum: QuorumInfo, node_id: int) -> list[Replica]:
-        """Return the observers with this id that go on fetching after ``quorum`` was described."""
-        if not quorum.is_fetching(node_id):
-            return []
-        # A node that has just stopped must not count.
-        await trio.sleep(fetch_activity.DETECTION_S)
-        before = await self.describe_metadata_quorum()
-        activity = await fetch_activity.watch_fetches(before, self.describe_metadata_quorum)
-        return [replica for replica in activity.after.observers if activity.find_fetching([replica], node_id)]
-
-    async def is_controller_among(self, fetchers: Sequence[Replica]) -> bool:
-        """Return whether one of these observers, which share an id, has the controller role.
-
-        Raises ``ClientError`` if they may be a broker, whose registration or roles cannot be read.
-        """
-        node_id = fetchers[0].replica_id
-        if self._endpoint_type == BROKERS:
-            broker = (await self.describe_cluster()).node(node_id)
-            if broker is None or len(fetchers) > 1:
+        give_up_time = trio.current_time() + _PUBLISH_S
+        while await is_registered(router, controller_id):
+            if trio.current_time() >= give_up_time:
                 return True
-            return CONTROLLER in await read_roles(self._discovery, node_id, [broker.address])
+            await trio.sleep(_POLL_S)
+    return False
 
-        controller = (await self.describe_cluster()).node(node_id)
-        if controller is None:
-            # A running controller registers itself.
-            return False
-        try:
-            return await self._is_controller_by_log(fetchers)
-        except ClientError:
-            if await self._probe(controller) in VACATED:
-                raise
+
+async def _can_only_mark(router: RequestRouter, deadline: float) -> bool:
+    """Return whether a broker shows a metadata.version that has no record for deleting a registration."""
+
+    def is_too_low(levels: Mapping[str, int]) -> bool:
+        return levels.get(METADATA_VERSION, CONTROLLER_UNREGISTRATION_LEVEL) < CONTROLLER_UNREGISTRATION_LEVEL
+
+    connection = await router.connect_for_writing(deadline)
+    if not is_too_low(connection.versions.finalized_features):
+        return False
+    # A plan unregisters right after it has raised the level, which this broker may not have applied yet.
+    quorum = await router.read_log_end(deadline)
+    try:
+        versions = await wait_for_metadata(connection, quorum.high_watermark, deadline)
+    except NotReadyError:
+        return False
+    return is_too_low(versions.finalized_features)
+
+
+async def list_fetchers(router: RequestRouter, quorum: QuorumInfo, node_id: int) -> list[Replica]:
+    """Return the observers with this id that go on fetching after ``quorum`` was described."""
+    if not quorum.is_fetching(node_id):
+        return []
+    # A node that has just stopped must not count.
+    await trio.sleep(fetch_activity.DETECTION_S)
+    before = await describe_metadata_quorum(router)
+    activity = await fetch_activity.watch_fetches(before, partial(describe_metadata_quorum, router))
+    return [replica for replica in activity.after.observers if activity.find_fetching([replica], node_id)]
+
+
+async def is_controller_among(router: RequestRouter, fetchers: Sequence[Replica]) -> bool:
+    """Return whether one of these observers, which share an id, has the controller role.
+
+    Raises ``ClientError`` if they may be a broker, whose registration or roles cannot be read.
+    """
+    node_id = fetchers[0].replica_id
+    if router.endpoint_type == BROKERS:
+        broker = (await describe_cluster(router)).node(node_id)
+        if broker is None or len(fetchers) > 1:
             return True
+        return CONTROLLER in await read_roles(router.discovery, node_id, [broker.address])
 
-    async def _is_controller_by_log(self, fetchers: Sequence[Replica]) -> bool:
-        node_id = fetchers[0].replica_id
-        broker = (await self._read_broker_registrations()).get(node_id)
-        if broker is None or not explains_fetches(broker, fetchers):
-            return True
-        addresses = select_broker_addresses(self._discovery, node_id, broker.end_points)
-        return CONTROLLER in await read_roles(self._discovery, node_id, addresses)
+    controller = (await describe_cluster(router)).node(node_id)
+    if controller is None:
+        # A running controller registers itself.
+        return False
+    try:
+        return await _is_controller_by_log(router, fetchers)
+    except ClientError:
+        if await probe_listed_node(router, controller) in VACATED:
+            raise
+        return True
 
-    async def _read_broker_registrations(self) -> dict[int, RegisterBrokerRecord]:
-        """Look for the brokers in the metadata log, since controllers list none. That needs CLUSTER_ACTION."""
-        from kafkaproto.client.registrations import RegistrationReader, Registrations
 
-        async with RegistrationReader(**self._build_client_arguments()) as reader:
-            return (await reader.catch_up(Registrations())).brokers
+async def _is_controller_by_log(router: RequestRouter, fetchers: Sequence[Replica]) -> bool:
+    node_id = fetchers[0].replica_id
+    broker = (await read_broker_registrations(router)).get(node_id)
+    if broker is None or not explains_fetches(broker, fetchers):
+        return True
+    addresses = select_broker_addresses(router.discovery, node_id, broker.end_points)
+    return CONTROLLER in await read_roles(router.discovery, node_id, addresses)
 
-    async def _probe(self, node: Node) -> Occupant:
-        """Find out what listens at a listed node's address, without sending credentials there."""
-        return await probe_endpoint(
-            self._discovery.pool,
-            node.address,
-            uses_tls=self._config.tls is not None,
-            node_id=node.id,
-            cluster_id=self.known_cluster_id,
-        )
+
+async def read_broker_registrations(router: RequestRouter) -> dict[int, RegisterBrokerRecord]:
+    """Look for the brokers in the metadata log, since controllers list none. That needs CLUSTER_ACTION."""
+    from kafkaproto.client.observer import MetadataObserver
+    from kafkaproto.client.registrations import Registrations, read_registrations
+
+    async with MetadataObserver(**router.build_client_arguments()) as observer:
+        return (await read_registrations(observer, Registrations())).brokers
+
+
+async def probe_listed_node(router: RequestRouter, node: Node) -> Occupant:
+    """Find out what listens at a listed node's address, without sending credentials there."""
+    return await probe_endpoint(
+        router.discovery.pool,
+        node.address,
+        uses_tls=router.config.tls is not None,
+        node_id=node.id,
+        cluster_id=router.known_cluster_id,
+    )

@@ -14,6 +14,7 @@ from collections.abc import Callable, Mapping
 
 import trio
 
+from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.decommission_guards import Guards, raise_as_guard_error
 from kafkaproto.client.errors import (
@@ -23,8 +24,9 @@ from kafkaproto.client.errors import (
     OutcomeUnknownError,
     UnsupportedByServerError,
 )
+from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo
-from kafkaproto.client.registrations import RegistrationReader, Registrations, get_feature_ranges
+from kafkaproto.client.registrations import Registrations, get_feature_ranges, read_registrations
 from kafkaproto.client.views import Decommission, NodeApiVersions
 from kafkaproto.common.uuids import random_uuid
 from kafkaproto.messages import (
@@ -77,112 +79,112 @@ def open_registration(old: RegisterControllerRecord, cluster_features: set[str])
     )
 
 
-class Decommissioner(RegistrationReader):
-    """An admin client that implements ``decommission_controller(..., reregister=True)``."""
+async def reregister_controller(
+    observer: MetadataObserver,
+    target: int,
+    *,
+    dry_run: bool,
+    assume_stopped: bool = False,
+    on_progress: Callable[[str], object] | None = None,
+) -> Decommission:
+    """Check the guards, write the registration and read it back."""
+    report = on_progress or (lambda line: None)
+    observer.discovery.retired_ids.add(target)
 
-    async def run(
-        self,
-        target: int,
-        *,
-        dry_run: bool,
-        assume_stopped: bool = False,
-        on_progress: Callable[[str], object] | None = None,
-    ) -> Decommission:
-        """Check the guards, write the registration and read it back."""
-        report = on_progress or (lambda line: None)
-        self.discovery.retired_ids.add(target)
+    with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
+        cluster = await describe_cluster(observer.router)
+        report(f"Cluster ID: {cluster.cluster_id}")
+        state = await read_registrations(observer, Registrations())
 
-        with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
-            cluster = await self.describe_cluster()
-            report(f"Cluster ID: {cluster.cluster_id}")
-            state = await self.catch_up(Registrations())
+    report(f"Checks of controller {target}:")
+    guards = Guards(observer, state, target, silence_s=SILENCE_S, assume_stopped=assume_stopped, report=report)
+    quorum = await guards.check()
 
-        report(f"Checks of controller {target}:")
-        guards = Guards(self, state, target, silence_s=SILENCE_S, assume_stopped=assume_stopped, report=report)
-        quorum = await guards.check()
+    # The checks take several seconds, in which the target may have registered again.
+    old = state.controllers[target]
+    with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
+        state = await read_registrations(observer, state)
+        leader_versions = await observer.ask_leader(_get_versions)
+    if state.controllers.get(target) != old:
+        raise GuardError("its registration changed during the checks, so it may be running")
 
-        # The checks take several seconds, in which the target may have registered again.
-        old = state.controllers[target]
-        with raise_as_guard_error("the registration", permission="ALTER and CLUSTER_ACTION"):
-            state = await self.catch_up(state)
-            leader_versions = await self.ask_leader(_get_versions)
-        if state.controllers.get(target) != old:
-            raise GuardError("its registration changed during the checks, so it may be running")
+    new = open_registration(old, _collect_cluster_features(leader_versions, state, quorum))
+    api, record = await _replace_registration(observer, old, new, state, leader_versions, dry_run=dry_run)
+    return Decommission(
+        checks=tuple(guards.passed),
+        api=api,
+        record=record,
+        not_checked=tuple(guards.not_checked),
+        cluster_id=cluster.cluster_id,
+    )
 
-        new = open_registration(old, _collect_cluster_features(leader_versions, state, quorum))
-        api, record = await self._replace_registration(old, new, state, leader_versions, dry_run=dry_run)
-        return Decommission(
-            checks=tuple(guards.passed),
-            api=api,
-            record=record,
-            not_checked=tuple(guards.not_checked),
-            cluster_id=cluster.cluster_id,
-        )
 
-    async def _replace_registration(
-        self,
-        old: RegisterControllerRecord,
-        new: RegisterControllerRecord,
-        state: Registrations,
-        leader_versions: NodeApiVersions,
-        *,
-        dry_run: bool,
-    ) -> tuple[str | None, RegisterControllerRecord | None]:
-        """Make the change, and return the name of the API that made it and the resulting registration.
+async def _replace_registration(
+    observer: MetadataObserver,
+    old: RegisterControllerRecord,
+    new: RegisterControllerRecord,
+    state: Registrations,
+    leader_versions: NodeApiVersions,
+    *,
+    dry_run: bool,
+) -> tuple[str | None, RegisterControllerRecord | None]:
+    """Make the change, and return the name of the API that made it and the resulting registration.
 
-        The name is ``None`` if no change was needed, and the registration is ``None`` if it was deleted.
+    The name is ``None`` if no change was needed, and the registration is ``None`` if it was deleted.
 
-        UnregisterController is tried first if the leader advertises it. ControllerRegistration is the fallback. It
-        also replaces a marked registration whose ranges would block the leader's release without the patch.
-        """
-        target = old.controller_id
-        can_unregister = ApiKey.UNREGISTER_CONTROLLER in leader_versions.apis
-        if _get_max_levels(new) == _get_max_levels(old):
-            # An earlier run has already replaced the registration.
-            return None, old
-        if dry_run:
-            api = "UnregisterController" if can_unregister else "ControllerRegistration"
-            return api, new
+    UnregisterController is tried first if the leader advertises it. ControllerRegistration is the fallback. It
+    also replaces a marked registration whose ranges would block the leader's release without the patch.
+    """
+    target = old.controller_id
+    can_unregister = ApiKey.UNREGISTER_CONTROLLER in leader_versions.apis
+    if _get_max_levels(new) == _get_max_levels(old):
+        # An earlier run has already replaced the registration.
+        return None, old
+    if dry_run:
+        api = "UnregisterController" if can_unregister else "ControllerRegistration"
+        return api, new
 
-        if can_unregister and await self._try_unregister(target):
-            stored = await self._read_back(target, state)
-            is_deleted_or_marked = stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored)
-            if not is_deleted_or_marked:
-                raise ClientError(_STILL_RUNNING_REASON)
-            if stored is None or _admits_levels(stored, leader_versions):
-                # If the registration was already marked, the request has changed nothing.
-                return (None if stored == old else "UnregisterController"), stored
-
-        await self.request(_build_registration_request(new), ControllerRegistrationResponse)
-        stored = await self._read_back(target, state)
-        is_deleted_or_replaced = stored is None or get_feature_ranges(stored) == get_feature_ranges(new)
-        if not is_deleted_or_replaced:
+    if can_unregister and await _try_unregister(observer, target):
+        stored = await _read_back(observer, target, state)
+        is_deleted_or_marked = stored is None or DECOMMISSION_MARKER in get_feature_ranges(stored)
+        if not is_deleted_or_marked:
             raise ClientError(_STILL_RUNNING_REASON)
-        return "ControllerRegistration", stored
+        if stored is None or _admits_levels(stored, leader_versions):
+            # If the registration was already marked, the request has changed nothing.
+            return (None if stored == old else "UnregisterController"), stored
 
-    async def _try_unregister(self, target: int) -> bool:
-        """Send UnregisterController, and return whether the cluster can serve it."""
-        try:
-            await self.request(UnregisterControllerRequest(controller_id=target), UnregisterControllerResponse)
-        except UnsupportedByServerError:
+    await observer.router.request(_build_registration_request(new), ControllerRegistrationResponse)
+    stored = await _read_back(observer, target, state)
+    is_deleted_or_replaced = stored is None or get_feature_ranges(stored) == get_feature_ranges(new)
+    if not is_deleted_or_replaced:
+        raise ClientError(_STILL_RUNNING_REASON)
+    return "ControllerRegistration", stored
+
+
+async def _try_unregister(observer: MetadataObserver, target: int) -> bool:
+    """Send UnregisterController, and return whether the cluster can serve it."""
+    try:
+        await observer.router.request(UnregisterControllerRequest(controller_id=target), UnregisterControllerResponse)
+    except UnsupportedByServerError:
+        return False
+    except AdminError as error:
+        if error.code == ErrorCode.UNSUPPORTED_VERSION:
             return False
-        except AdminError as error:
-            if error.code == ErrorCode.UNSUPPORTED_VERSION:
-                return False
-            # After a lost response, an earlier attempt may have succeeded. Reading the registration back decides.
-            may_be_repeat = error.outcome_unknown and error.code == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
-            if not may_be_repeat:
-                raise
-        return True
+        # After a lost response, an earlier attempt may have succeeded. Reading the registration back decides.
+        may_be_repeat = error.outcome_unknown and error.code == ErrorCode.CONTROLLER_ID_NOT_REGISTERED
+        if not may_be_repeat:
+            raise
+    return True
 
-    async def _read_back(self, target: int, state: Registrations) -> RegisterControllerRecord | None:
-        """Return the target's registration, after giving a running controller time to register again."""
-        await trio.sleep(READ_BACK_S)
-        try:
-            state = await self.catch_up(state)
-        except ClientError as error:
-            raise OutcomeUnknownError(f"cannot read the registration back: {error}") from error
-        return state.controllers.get(target)
+
+async def _read_back(observer: MetadataObserver, target: int, state: Registrations) -> RegisterControllerRecord | None:
+    """Return the target's registration, after giving a running controller time to register again."""
+    await trio.sleep(READ_BACK_S)
+    try:
+        state = await read_registrations(observer, state)
+    except ClientError as error:
+        raise OutcomeUnknownError(f"cannot read the registration back: {error}") from error
+    return state.controllers.get(target)
 
 
 async def _get_versions(connection: Connection, deadline: float) -> NodeApiVersions:

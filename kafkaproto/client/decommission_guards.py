@@ -31,6 +31,7 @@ from kafkaproto.client.fetching_brokers import explains_fetches, read_roles, sel
 from kafkaproto.client.node_configs import read_static_voters
 from kafkaproto.client.node_probe import ask_node
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
 from kafkaproto.client.registrations import Registrations
 from kafkaproto.common.constants import PROCESS_ROLES, STATIC_VOTERS, SecurityProtocol
@@ -111,7 +112,7 @@ class Guards:
     async def _check_membership(self) -> QuorumInfo:
         """Check that the target is registered and is not a voter, record its last fetch, and return the quorum."""
         with raise_as_guard_error("the voters", permission="DESCRIBE"):
-            quorum = await self._observer.describe_metadata_quorum()
+            quorum = await describe_metadata_quorum(self._observer.router)
 
         if self._target not in self._state.controllers:
             registered_ids = _format_ids(self._state.controllers)

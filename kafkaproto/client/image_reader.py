@@ -7,21 +7,24 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from kafkaproto.client.cluster_description import BROKERS
-from kafkaproto.client.controller_lookup import ControllerLookup
+from kafkaproto.client.controller_lookup import make_observer
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.router import RequestRouter
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
 
 
-class ImageReader(ControllerLookup):
-    """An admin client for one command, whose checks share one reading of the metadata log."""
+class ImageReader:
+    """Reads the metadata log at most once, so that the checks of one command share it."""
 
-    _image: Image | None = None
-    _image_error: ClientError | None = None
+    def __init__(self, router: RequestRouter) -> None:
+        self._router = router
+        self._image: Image | None = None
+        self._image_error: ClientError | None = None
 
-    async def _read_image(self) -> Image:
+    async def read(self) -> Image:
         """Return the image of the log. Fetching it needs CLUSTER_ACTION permission, and access to the controllers."""
         # A failure is kept too, since controllers that do not respond take a timeout each time.
         if self._image_error is not None:
@@ -40,13 +43,15 @@ class ImageReader(ControllerLookup):
         from kafkaproto.kraft.log_reading.errors import LoadError
         from kafkaproto.kraft.log_reading.unknown_records import UnknownRecords
 
-        if self._endpoint_type == BROKERS:
+        if self._router.endpoint_type == BROKERS:
             # The controllers are often out of reach for a client of the brokers, so retries would only delay it.
-            observer = await self.make_observer(replace(self._config, retries=0))
+            observer = await make_observer(self._router, replace(self._router.config, retries=0))
         else:
-            observer = MetadataObserver(**self._build_client_arguments())
+            observer = MetadataObserver(**self._router.build_client_arguments())
 
-        consumer = ImageConsumer(Path("the metadata log"), self._schema_set, report=None, unknown=UnknownRecords())
+        consumer = ImageConsumer(
+            Path("the metadata log"), self._router.schema_set, report=None, unknown=UnknownRecords()
+        )
         async with observer:
             try:
                 return (await consumer.catch_up(observer)).image

@@ -11,11 +11,10 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Protocol, TypeVar, cast
 
-from kafkaproto.client.cluster import ClusterAdmin
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, ProtocolError
 from kafkaproto.client.observation import Observation
-from kafkaproto.client.router import is_retriable, may_have_written
+from kafkaproto.client.router import RequestRouter, is_retriable, may_have_written
 from kafkaproto.protocol.error_codes import ErrorCode
 
 K = TypeVar("K")
@@ -52,70 +51,67 @@ class ItemResults(Generic[K, V]):
     """The items that an attempt with an unknown outcome may have changed."""
 
 
-class ItemAdmin(ClusterAdmin):
-    """The base class of the topic and ACL calls."""
+async def call_for_items(
+    router: RequestRouter,
+    api: str,
+    items: Iterable[K],
+    send: Callable[[Connection, Sequence[K], float], Awaitable[Sequence[V | ClientError]]],
+    *,
+    writes: bool,
+    observation: Observation[Any] | None = None,
+    connect: Callable[[float], Awaitable[Connection]] | None = None,
+) -> ItemResults[K, V]:
+    """Call ``send`` with the pending items until each item has a result. It returns their results in order.
 
-    async def _call_for_items(
-        self,
-        api: str,
-        items: Iterable[K],
-        send: Callable[[Connection, Sequence[K], float], Awaitable[Sequence[V | ClientError]]],
-        *,
-        writes: bool,
-        observation: Observation[Any] | None = None,
-        connect: Callable[[float], Awaitable[Connection]] | None = None,
-    ) -> ItemResults[K, V]:
-        """Call ``send`` with the pending items until each item has a result. It returns their results in order.
+    ``writes`` says whether the request changes state. ``observation`` is read before the first attempt. ``connect``
+    chooses the node, by default the one that accepts changes.
+    """
+    # The placeholders fix the order of the results. Each is replaced before the call returns.
+    results: ItemResults[K, V] = ItemResults(cast("dict[K, V | ClientError]", dict.fromkeys(items)))
+    pending = list(results.by_item)
+    if not pending:
+        return results
 
-        ``writes`` says whether the request changes state. ``observation`` is read before the first attempt. ``connect``
-        chooses the node, by default the one that accepts changes.
-        """
-        # The placeholders fix the order of the results. Each is replaced before the call returns.
-        results: ItemResults[K, V] = ItemResults(cast("dict[K, V | ClientError]", dict.fromkeys(items)))
-        pending = list(results.by_item)
-        if not pending:
-            return results
+    connect_to_node = connect or router.connect_for_writing
+    written_api = api if writes else None
+    has_lost_response = False
 
-        connect_to_node = connect or self._connect_for_writing
-        written_api = api if writes else None
-        has_lost_response = False
-
-        async def attempt(deadline: float) -> None:
-            nonlocal pending, has_lost_response
-            if observation is not None:
-                await observation.read(deadline)
-            connection = await connect_to_node(deadline)
-            if writes:
-                self._require_verified(connection)
-
-            try:
-                received = await send(connection, pending, deadline)
-                if len(received) != len(pending):
-                    reason = f"{api} has {len(received)} results for {len(pending)} items"
-                    raise _build_protocol_error(api, reason, connection)
-            except ClientError as error:
-                if may_have_written(error, written_api):
-                    results.in_doubt.update(pending)
-                    if isinstance(error, ConnectionLostError):
-                        has_lost_response = True
-                raise
-
-            retriable = _record_results(results, pending, received, written_api, has_lost_response=has_lost_response)
-            pending = list(retriable)
-            if retriable:
-                # The router must see an error that leaves the outcome open, if there is one.
-                raise max(retriable.values(), key=lambda error: may_have_written(error, written_api))
+    async def attempt(deadline: float) -> None:
+        nonlocal pending, has_lost_response
+        if observation is not None:
+            await observation.read(deadline)
+        connection = await connect_to_node(deadline)
+        if writes:
+            router.require_verified(connection)
 
         try:
-            await self._call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
+            received = await send(connection, pending, deadline)
+            if len(received) != len(pending):
+                reason = f"{api} has {len(received)} results for {len(pending)} items"
+                raise _build_protocol_error(api, reason, connection)
         except ClientError as error:
-            if len(pending) == len(results.by_item):
-                raise
-            for item in pending:
-                # Each item needs its own copy, since ``outcome_unknown`` may differ between items.
-                item_error = results.by_item[item] = copy.copy(error)
-                item_error.outcome_unknown = item in results.in_doubt
-        return results
+            if may_have_written(error, written_api):
+                results.in_doubt.update(pending)
+                if isinstance(error, ConnectionLostError):
+                    has_lost_response = True
+            raise
+
+        retriable = _record_results(results, pending, received, written_api, has_lost_response=has_lost_response)
+        pending = list(retriable)
+        if retriable:
+            # The router must see an error that leaves the outcome open, if there is one.
+            raise max(retriable.values(), key=lambda error: may_have_written(error, written_api))
+
+    try:
+        await router.call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
+    except ClientError as error:
+        if len(pending) == len(results.by_item):
+            raise
+        for item in pending:
+            # Each item needs its own copy, since ``outcome_unknown`` may differ between items.
+            item_error = results.by_item[item] = copy.copy(error)
+            item_error.outcome_unknown = item in results.in_doubt
+    return results
 
 
 def order_by_name(

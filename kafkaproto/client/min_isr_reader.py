@@ -14,17 +14,20 @@ from typing import TYPE_CHECKING, NamedTuple, TypeVar
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.cluster import describe_cluster, find_active_controller
 from kafkaproto.client.cluster_description import BROKERS
-from kafkaproto.client.configs import ConfigsAdmin
 from kafkaproto.client.connection import Connection
+from kafkaproto.client.controller_lookup import make_observer
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
-from kafkaproto.client.features import FeaturesAdmin
 from kafkaproto.client.fetching_brokers import select_broker_addresses
 from kafkaproto.client.image_reader import ImageReader
+from kafkaproto.client.listings import list_topics
 from kafkaproto.client.metadata_lag import wait_for_metadata
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import ask_node, select_source
+from kafkaproto.client.quorum import describe_metadata_quorum
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.views import Node
 from kafkaproto.common.constants import (
     DEFAULT_MIN_INSYNC_REPLICAS,
@@ -69,111 +72,112 @@ class _NodeValues(NamedTuple):
     cluster_wide: Value | None
 
 
-class MinIsrAdmin(FeaturesAdmin, ConfigsAdmin, ImageReader):
-    """Adds the prediction of a fall of min.insync.replicas to the admin client."""
+async def find_min_isr_fall(router: RequestRouter, images: ImageReader) -> MinIsrReading | None:
+    """Return what is known, or ``None`` if enabling eligible leader replicas lowers no topic's value."""
+    if router.endpoint_type == BROKERS:
+        return await _read_through_brokers(router, images)
+    return await _read_through_controllers(router, images)
 
-    async def find_min_isr_fall(self) -> MinIsrReading | None:
-        """Return what is known, or ``None`` if enabling eligible leader replicas lowers no topic's value."""
-        if self._endpoint_type == BROKERS:
-            return await self._read_through_brokers()
-        return await self._read_through_controllers()
 
-    async def _read_through_brokers(self) -> MinIsrReading | None:
-        # Every release that has the feature can list fenced brokers.
-        nodes = {node.id: node for node in (await self.describe_cluster(include_fenced_brokers=True)).nodes}
-        leader_id = None
-        end_offset = 0
+async def _read_through_brokers(router: RequestRouter, images: ImageReader) -> MinIsrReading | None:
+    # Every release that has the feature can list fenced brokers.
+    nodes = {node.id: node for node in (await describe_cluster(router, include_fenced_brokers=True)).nodes}
+    leader_id = None
+    end_offset = 0
+    with suppress(ClientError):
+        quorum = await router.call_with_retries(router.read_log_end)
+        leader_id, end_offset = quorum.leader_id, quorum.high_watermark
+
+    async def read_broker(node_id: int) -> _NodeValues:
+        async def read(connection: Connection, deadline: float) -> _NodeValues:
+            # A plan sets the cluster-wide value right before the update.
+            await wait_for_metadata(connection, end_offset, deadline)
+            return await _read_node(connection, node_id, deadline)
+
+        return await ask_node(router.discovery, BROKER, node_id, [nodes[node_id].address], read)
+
+    found, failures = await _read_concurrently(nodes, read_broker)
+    cluster_wide = next(iter(found.values())).cluster_wide if found else UNKNOWN
+    brokers = {node_id: found[node_id].own if node_id in found else _UNREAD for node_id in nodes}
+
+    leader_value: Value = found[leader_id].own.static if leader_id in found else UNKNOWN
+    change = predict_min_isr(brokers, cluster_wide, [leader_value])
+    if not change.may_lower or not await _may_have_inheriting_topic(router, nodes):
+        return None
+    if failures:
         with suppress(ClientError):
-            quorum = await self._call_with_retries(self._read_log_end)
-            leader_id, end_offset = quorum.leader_id, quorum.high_watermark
-
-        async def read_broker(node_id: int) -> _NodeValues:
-            async def read(connection: Connection, deadline: float) -> _NodeValues:
-                # A plan sets the cluster-wide value right before the update.
-                await wait_for_metadata(connection, end_offset, deadline)
-                return await _read_node(connection, node_id, deadline)
-
-            return await ask_node(self._discovery, BROKER, node_id, [nodes[node_id].address], read)
-
-        found, failures = await _read_concurrently(nodes, read_broker)
-        cluster_wide = next(iter(found.values())).cluster_wide if found else UNKNOWN
-        brokers = {node_id: found[node_id].own if node_id in found else _UNREAD for node_id in nodes}
-
-        leader_value: Value = found[leader_id].own.static if leader_id in found else UNKNOWN
-        change = predict_min_isr(brokers, cluster_wide, [leader_value])
-        if not change.may_lower or not await self._may_have_inheriting_topic(nodes):
-            return None
-        if failures:
-            with suppress(ClientError):
-                image = await self._read_image()
-                cluster_wide = _find_dynamic(image, ConfigResourceType.BROKER, configs.ALL_BROKERS.name)
-                for node_id in nodes.keys() - found.keys():
-                    dynamic = _find_dynamic(image, ConfigResourceType.BROKER, str(node_id))
-                    brokers[node_id] = BrokerValues(dynamic, static=UNKNOWN)
-        if leader_value == UNKNOWN and cluster_wide is None:
-            try:
-                async with await self.make_observer() as observer:
-                    leader_value = await _read_static_value(observer.discovery, CONTROLLER, observer.leader_id)
-            except ClientError as error:
-                failures.append(error)
-        return _conclude(brokers, cluster_wide, leader_value, failures)
-
-    async def _read_through_controllers(self) -> MinIsrReading | None:
+            image = await images.read()
+            cluster_wide = _find_dynamic(image, ConfigResourceType.BROKER, configs.ALL_BROKERS.name)
+            for node_id in nodes.keys() - found.keys():
+                dynamic = _find_dynamic(image, ConfigResourceType.BROKER, str(node_id))
+                brokers[node_id] = BrokerValues(dynamic, static=UNKNOWN)
+    if leader_value == UNKNOWN and cluster_wide is None:
         try:
-            image = await self._read_image()
+            async with await make_observer(router) as observer:
+                leader_value = await _read_static_value(observer.discovery, CONTROLLER, observer.leader_id)
         except ClientError as error:
-            return MinIsrReading(None, has_dynamic_values=False, failure=error)
-        if all(_find_dynamic(image, ConfigResourceType.TOPIC, name) is not None for name in image.topics.names()):
-            return None
+            failures.append(error)
+    return _conclude(brokers, cluster_wide, leader_value, failures)
 
-        cluster_wide = _find_dynamic(image, ConfigResourceType.BROKER, configs.ALL_BROKERS.name)
-        dynamic = {node_id: _find_dynamic(image, ConfigResourceType.BROKER, str(node_id)) for node_id in image.brokers}
-        leader_id = (await self.find_active_controller()).id
-        needed_ids = set()
-        if cluster_wide is None:
-            needed_ids = {leader_id, *(node_id for node_id, value in dynamic.items() if value is None)}
-            with suppress(ClientError):
-                # This tells the address book which nodes are voters.
-                await self.describe_metadata_quorum()
 
-        async def read_static(node_id: int) -> Value:
-            # A combined node has one value for both roles, and its broker listeners may need other client settings.
-            if node_id == leader_id or node_id in self._discovery.book.voter_ids:
-                return await _read_static_value(self._discovery, CONTROLLER, node_id)
-            addresses = select_broker_addresses(self._discovery, node_id, image.brokers[node_id].endpoints)
-            return await _read_static_value(self._discovery, BROKER, node_id, addresses)
+async def _read_through_controllers(router: RequestRouter, images: ImageReader) -> MinIsrReading | None:
+    try:
+        image = await images.read()
+    except ClientError as error:
+        return MinIsrReading(None, has_dynamic_values=False, failure=error)
+    if all(_find_dynamic(image, ConfigResourceType.TOPIC, name) is not None for name in image.topics.names()):
+        return None
 
-        static, failures = await _read_concurrently(needed_ids, read_static)
-        brokers = {node_id: BrokerValues(value, static.get(node_id, UNKNOWN)) for node_id, value in dynamic.items()}
-        return _conclude(brokers, cluster_wide, static.get(leader_id, UNKNOWN), failures)
+    cluster_wide = _find_dynamic(image, ConfigResourceType.BROKER, configs.ALL_BROKERS.name)
+    dynamic = {node_id: _find_dynamic(image, ConfigResourceType.BROKER, str(node_id)) for node_id in image.brokers}
+    leader_id = (await find_active_controller(router)).id
+    needed_ids = set()
+    if cluster_wide is None:
+        needed_ids = {leader_id, *(node_id for node_id, value in dynamic.items() if value is None)}
+        with suppress(ClientError):
+            # This tells the address book which nodes are voters.
+            await describe_metadata_quorum(router)
 
-    async def _may_have_inheriting_topic(self, brokers: Mapping[int, Node]) -> bool:
-        """Return whether a topic has no value of its own, or has configs that the brokers do not describe."""
-        names = set(await self.list_topics())
-        if await self._may_inherit(names):
-            return True
+    async def read_static(node_id: int) -> Value:
+        # A combined node has one value for both roles, and its broker listeners may need other client settings.
+        if node_id == leader_id or node_id in router.discovery.book.voter_ids:
+            return await _read_static_value(router.discovery, CONTROLLER, node_id)
+        addresses = select_broker_addresses(router.discovery, node_id, image.brokers[node_id].endpoints)
+        return await _read_static_value(router.discovery, BROKER, node_id, addresses)
 
-        # Metadata omits the topics that the client may not describe, but the log directories have them.
-        async def list_hosted(node_id: int) -> set[str]:
-            return await ask_node(self._discovery, BROKER, node_id, [brokers[node_id].address], _list_hosted_topics)
+    static, failures = await _read_concurrently(needed_ids, read_static)
+    brokers = {node_id: BrokerValues(value, static.get(node_id, UNKNOWN)) for node_id, value in dynamic.items()}
+    return _conclude(brokers, cluster_wide, static.get(leader_id, UNKNOWN), failures)
 
-        hosted, _ = await _read_concurrently(brokers, list_hosted)
-        return await self._may_inherit(set().union(*hosted.values()) - names - {METADATA_TOPIC})
 
-    async def _may_inherit(self, topic_names: Collection[str]) -> bool:
-        if not topic_names:
-            return False
-        resources = [
-            DescribeConfigsResource(
-                resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=[MIN_INSYNC_REPLICAS]
-            )
-            for name in topic_names
-        ]
-        response = await self.request(DescribeConfigsRequest(resources=resources), DescribeConfigsResponse)
-        return not all(
-            any(config.config_source == ConfigSource.DYNAMIC_TOPIC_CONFIG for config in result.configs)
-            for result in response.results
+async def _may_have_inheriting_topic(router: RequestRouter, brokers: Mapping[int, Node]) -> bool:
+    """Return whether a topic has no value of its own, or has configs that the brokers do not describe."""
+    names = set(await list_topics(router))
+    if await _may_inherit(router, names):
+        return True
+
+    # Metadata omits the topics that the client may not describe, but the log directories have them.
+    async def list_hosted(node_id: int) -> set[str]:
+        return await ask_node(router.discovery, BROKER, node_id, [brokers[node_id].address], _list_hosted_topics)
+
+    hosted, _ = await _read_concurrently(brokers, list_hosted)
+    return await _may_inherit(router, set().union(*hosted.values()) - names - {METADATA_TOPIC})
+
+
+async def _may_inherit(router: RequestRouter, topic_names: Collection[str]) -> bool:
+    if not topic_names:
+        return False
+    resources = [
+        DescribeConfigsResource(
+            resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=[MIN_INSYNC_REPLICAS]
         )
+        for name in topic_names
+    ]
+    response = await router.request(DescribeConfigsRequest(resources=resources), DescribeConfigsResponse)
+    return not all(
+        any(config.config_source == ConfigSource.DYNAMIC_TOPIC_CONFIG for config in result.configs)
+        for result in response.results
+    )
 
 
 def _conclude(

@@ -10,13 +10,13 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any, Self, TypeVar
 
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, NotReadyError, ProtocolError
-from kafkaproto.client.quorum import QuorumAdmin
 from kafkaproto.client.raft_fetch import check_log_permission, get_partition, send_fetch
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.messages import FetchSnapshotRequest, FetchSnapshotResponse
 from kafkaproto.messages.fetch_snapshot_request import PartitionSnapshot, TopicSnapshot
@@ -58,40 +58,46 @@ class SnapshotGoneError(ClientError):
         return f"{self.address} no longer serves the snapshot {self.snapshot.file_name}"
 
 
-class MetadataObserver(QuorumAdmin):
-    """An admin client that can also read the metadata log from the leader. All its calls go to the leader."""
-
-    _FINDS_LEADER_BY_FETCH = True
+class MetadataObserver:
+    """Reads the metadata log from the leader. It takes the arguments of `RequestRouter`."""
 
     def __init__(self, bootstrap_controllers: str | Iterable[str], **options: Any) -> None:
-        super().__init__(bootstrap_controllers=bootstrap_controllers, **options)
+        self.router = RequestRouter(bootstrap_controllers=bootstrap_controllers, finds_leader_by_fetch=True, **options)
+        """The router for other calls to the same leader."""
+
+    async def __aenter__(self) -> Self:
+        await self.router.__aenter__()
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.router.__aexit__()
 
     @property
     def discovery(self) -> Discovery:
         """The client's `Discovery`, for connecting to the cluster's other nodes."""
-        return self._discovery
+        return self.router.discovery
 
     @property
     def leader_id(self) -> int:
         """The id of the last known leader, or -1."""
-        return self._discovery.book.leader_id
+        return self.router.discovery.book.leader_id
 
     async def ask_leader(self, ask: Callable[[Connection, float], Awaitable[T]]) -> T:
         """Call ``ask`` with a connection to the leader and the deadline, and retry like any other call."""
 
         async def attempt(deadline: float) -> T:
-            connection = await self._connect_for_writing(deadline)
+            connection = await self.router.connect_for_writing(deadline)
             return await ask(connection, deadline)
 
-        return await self._call_with_retries(attempt)
+        return await self.router.call_with_retries(attempt)
 
     async def cluster_id(self) -> str | None:
         """Return the cluster's id, or ``None`` if it is not known and the leader does not reveal it.
 
         The leader does not reveal it below metadata.version 3.7-IV0, or without ALTER permission.
         """
-        await self.ask_leader(self._discovery.learn_from)
-        return self._discovery.identity.cluster_id
+        await self.ask_leader(self.router.discovery.learn_from)
+        return self.router.discovery.identity.cluster_id
 
     async def fetch(self, offset: int, last_epoch: int) -> Fetched:
         """Fetch the log from ``offset`` on.
@@ -101,11 +107,11 @@ class MetadataObserver(QuorumAdmin):
         """
 
         async def attempt(deadline: float) -> Fetched:
-            connection = await self._connect_for_writing(deadline)
+            connection = await self.router.connect_for_writing(deadline)
             response = await send_fetch(
                 connection,
                 deadline,
-                epoch=self._leader.epoch,
+                epoch=self.router.leader.epoch,
                 offset=offset,
                 last_epoch=last_epoch,
                 max_wait_ms=_WAIT_MS,
@@ -124,7 +130,7 @@ class MetadataObserver(QuorumAdmin):
                 raise NotReadyError(connection.address, "the new leader has no high watermark yet")
             return Fetched(partition.records or b"", partition.high_watermark, snapshot, partition.log_start_offset)
 
-        return await self._call_with_retries(attempt)
+        return await self.router.call_with_retries(attempt)
 
     async def fetch_snapshot(self, snapshot: SnapshotId, position: int) -> tuple[bytes, int]:
         """Return a chunk of a snapshot from byte ``position`` on, and the size of the whole snapshot.
@@ -133,9 +139,9 @@ class MetadataObserver(QuorumAdmin):
         """
 
         async def attempt(deadline: float) -> tuple[bytes, int]:
-            connection = await self._connect_for_writing(deadline)
+            connection = await self.router.connect_for_writing(deadline)
             requested_partition = PartitionSnapshot(
-                current_leader_epoch=self._leader.epoch,
+                current_leader_epoch=self.router.leader.epoch,
                 snapshot_id=WireSnapshotId(end_offset=snapshot.end_offset, epoch=snapshot.epoch),
                 position=position,
             )
@@ -156,4 +162,4 @@ class MetadataObserver(QuorumAdmin):
                 raise SnapshotGoneError(snapshot, connection.address)
             return partition.unaligned_records, partition.size
 
-        return await self._call_with_retries(attempt)
+        return await self.router.call_with_retries(attempt)

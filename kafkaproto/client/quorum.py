@@ -1,9 +1,5 @@
 """Calls that describe the metadata quorum, and add and remove voters (KIP-595, KIP-853, KIP-1312).
 
-    async with QuorumAdmin(bootstrap_controllers="127.0.0.1:9093") as admin:
-        quorum = await admin.describe_metadata_quorum()
-        await admin.remove_raft_voter(3001, quorum.voters[1].directory_id)
-
 REQUEST_TIMED_OUT leaves the outcome of a voter change unknown, and Kafka's client does not retry it. Here an addition
 is retried once, since the leader also returns that error when its own connection to the new voter drops.
 """
@@ -14,10 +10,10 @@ import uuid
 from collections.abc import Sequence
 from functools import partial
 
-from kafkaproto.client.arguments import check_arguments
-from kafkaproto.client.cluster import ClusterAdmin, Verifier
 from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
+from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.verification import Verifier, send_and_verify
 from kafkaproto.common.uuids import uuid_from_text
 from kafkaproto.messages import (
     AddRaftVoterRequest,
@@ -36,69 +32,55 @@ _INCONCLUSIVE_ERRORS = (ErrorCode.REQUEST_TIMED_OUT,)
 """The errors after which a voter change may still be committed."""
 
 
-class QuorumAdmin(ClusterAdmin):
-    """Adds the quorum calls to the admin client."""
+async def describe_metadata_quorum(router: RequestRouter) -> QuorumInfo:
+    """Return the state of the quorum, as its leader sees it."""
+    return await router.call_with_retries(router.read_quorum)
 
-    async def describe_metadata_quorum(self) -> QuorumInfo:
-        """Return the state of the quorum, as its leader sees it. The error can be CLUSTER_AUTHORIZATION_FAILED."""
-        return await self._call_with_retries(self._read_quorum)
 
-    @check_arguments
-    async def add_raft_voter(
-        self, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
-    ) -> None:
-        """Promote an observer to a voter, and wait until the change is committed.
+async def add_raft_voter(
+    router: RequestRouter, voter_id: int, directory_id: uuid.UUID | str, endpoints: Sequence[RaftEndpoint]
+) -> None:
+    """Promote an observer to a voter, and wait until the change is committed."""
+    directory_id = _to_uuid(directory_id)
+    request = AddRaftVoterRequest(
+        cluster_id=None,
+        timeout_ms=router.config.request_timeout_ms,
+        voter_id=voter_id,
+        voter_directory_id=directory_id,
+        listeners=[Listener(name=endpoint.listener, host=endpoint.host, port=endpoint.port) for endpoint in endpoints],
+    )
+    observe = partial(_observe_voter, router, voter_id, directory_id, should_be_voter=True)
+    await send_and_verify(
+        router, request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_INCONCLUSIVE_ERRORS
+    )
 
-        The errors are DUPLICATE_VOTER, INVALID_REQUEST, UNSUPPORTED_VERSION in a static quorum, and REQUEST_TIMED_OUT
-        if the leader can't reach the observer or another change is still under way.
-        """
-        directory_id = _to_uuid(directory_id)
-        request = AddRaftVoterRequest(
-            cluster_id=None,
-            timeout_ms=self._config.request_timeout_ms,
-            voter_id=voter_id,
-            voter_directory_id=directory_id,
-            listeners=[
-                Listener(name=endpoint.listener, host=endpoint.host, port=endpoint.port) for endpoint in endpoints
-            ],
-        )
-        observe = partial(self._observe_voter, voter_id, directory_id, should_be_voter=True)
-        await self._send_and_verify(
-            request, AddRaftVoterResponse, ErrorCode.DUPLICATE_VOTER, observe, retried_once=_INCONCLUSIVE_ERRORS
-        )
 
-    @check_arguments
-    async def remove_raft_voter(self, voter_id: int, directory_id: uuid.UUID | str) -> None:
-        """Demote a voter to an observer, and wait until the change is committed.
+async def remove_raft_voter(router: RequestRouter, voter_id: int, directory_id: uuid.UUID | str) -> None:
+    """Demote a voter to an observer, and wait until the change is committed."""
+    directory_id = _to_uuid(directory_id)
+    request = RemoveRaftVoterRequest(cluster_id=None, voter_id=voter_id, voter_directory_id=directory_id)
+    observe = partial(_observe_voter, router, voter_id, directory_id, should_be_voter=False)
+    await send_and_verify(
+        router, request, RemoveRaftVoterResponse, ErrorCode.VOTER_NOT_FOUND, observe, final=_INCONCLUSIVE_ERRORS
+    )
 
-        The errors are VOTER_NOT_FOUND, also for the only voter, UNSUPPORTED_VERSION in a static quorum, and
-        REQUEST_TIMED_OUT if another change is still under way.
-        """
-        directory_id = _to_uuid(directory_id)
-        request = RemoveRaftVoterRequest(cluster_id=None, voter_id=voter_id, voter_directory_id=directory_id)
-        observe = partial(self._observe_voter, voter_id, directory_id, should_be_voter=False)
-        await self._send_and_verify(
-            request, RemoveRaftVoterResponse, ErrorCode.VOTER_NOT_FOUND, observe, final=_INCONCLUSIVE_ERRORS
-        )
 
-    async def _observe_voter(
-        self, voter_id: int, directory_id: uuid.UUID, deadline: float, *, should_be_voter: bool
-    ) -> Verifier | None:
-        """Return a verifier for a voter change, or ``None`` if the quorum is already in the requested state."""
+async def _observe_voter(
+    router: RequestRouter, voter_id: int, directory_id: uuid.UUID, deadline: float, *, should_be_voter: bool
+) -> Verifier | None:
+    """Return a verifier for a voter change, or ``None`` if the quorum is already in the requested state."""
 
-        def has_requested_state(quorum: QuorumInfo) -> bool:
-            is_voter = any(
-                voter.replica_id == voter_id and voter.directory_id == directory_id for voter in quorum.voters
-            )
-            return is_voter == should_be_voter
+    def has_requested_state(quorum: QuorumInfo) -> bool:
+        is_voter = any(voter.replica_id == voter_id and voter.directory_id == directory_id for voter in quorum.voters)
+        return is_voter == should_be_voter
 
-        async def verify() -> bool:
-            return has_requested_state(await self.describe_metadata_quorum())
+    async def verify() -> bool:
+        return has_requested_state(await describe_metadata_quorum(router))
 
-        quorum = await self._read_quorum(deadline)
-        if has_requested_state(quorum):
-            return None
-        return verify
+    quorum = await router.read_quorum(deadline)
+    if has_requested_state(quorum):
+        return None
+    return verify
 
 
 def _to_uuid(directory_id: uuid.UUID | str) -> uuid.UUID:

@@ -6,8 +6,7 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 
-from kafkaproto.client.arguments import check_arguments
-from kafkaproto.client.cluster import ClusterAdmin
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
     AlterClientQuotasResponse,
@@ -31,45 +30,39 @@ class ClientQuota:
     values: Mapping[str, float]
 
 
-class QuotasAdmin(ClusterAdmin):
-    """Adds the client quota calls to the admin client."""
+async def describe_client_quotas(
+    router: RequestRouter, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
+) -> Sequence[ClientQuota]:
+    """Return the quotas of the entities that match."""
+    if isinstance(any_name, str):
+        any_name = [any_name]
 
-    @check_arguments
-    async def describe_client_quotas(
-        self, entity: Mapping[str, str | None], *, any_name: str | Collection[str] = ()
-    ) -> Sequence[ClientQuota]:
-        """Return the quotas of the entities that match.
+    components = []
+    for entity_type, name in entity.items():
+        match_type = _MATCH_DEFAULT if name is None else _MATCH_NAME
+        components.append(ComponentData(entity_type=entity_type, match_type=match_type, match=name))
+    components.extend(
+        ComponentData(entity_type=entity_type, match_type=_MATCH_ANY, match=None) for entity_type in any_name
+    )
+    request = DescribeClientQuotasRequest(components=components, strict=True)
+    response = await router.request(request, DescribeClientQuotasResponse)
 
-        An entity matches if it has the names in ``entity``, any name for each entity type in ``any_name``, and no
-        other entity type. Requires bootstrap servers.
-        """
-        if isinstance(any_name, str):
-            any_name = [any_name]
+    quotas = []
+    for entry in response.entries or ():
+        names = {part.entity_type: part.entity_name for part in entry.entity}
+        values = {quota.key: quota.value for quota in entry.values}
+        quotas.append(ClientQuota(entity=names, values=values))
+    return quotas
 
-        components = []
-        for entity_type, name in entity.items():
-            match_type = _MATCH_DEFAULT if name is None else _MATCH_NAME
-            components.append(ComponentData(entity_type=entity_type, match_type=match_type, match=name))
-        components.extend(
-            ComponentData(entity_type=entity_type, match_type=_MATCH_ANY, match=None) for entity_type in any_name
-        )
-        request = DescribeClientQuotasRequest(components=components, strict=True)
-        response = await self.request(request, DescribeClientQuotasResponse)
 
-        quotas = []
-        for entry in response.entries or ():
-            names = {part.entity_type: part.entity_name for part in entry.entity}
-            values = {quota.key: quota.value for quota in entry.values}
-            quotas.append(ClientQuota(entity=names, values=values))
-        return quotas
-
-    @check_arguments
-    async def alter_client_quotas(self, entity: Mapping[str, str | None], values: Mapping[str, float | None]) -> None:
-        """Set quotas of an entity such as ``{"user": "alice"}``. The value ``None`` removes a quota."""
-        entry = EntryData(
-            entity=[EntityData(entity_type=entity_type, entity_name=name) for entity_type, name in entity.items()],
-            ops=[OpData(key=key, value=float(value or 0), remove=value is None) for key, value in values.items()],
-        )
-        request = AlterClientQuotasRequest(entries=[entry])
-        send = partial(self._send, request, AlterClientQuotasResponse, results_field="entries")
-        await self._call_with_retries(send, writes="AlterClientQuotas")
+async def alter_client_quotas(
+    router: RequestRouter, entity: Mapping[str, str | None], values: Mapping[str, float | None]
+) -> None:
+    """Set quotas of an entity such as ``{"user": "alice"}``."""
+    entry = EntryData(
+        entity=[EntityData(entity_type=entity_type, entity_name=name) for entity_type, name in entity.items()],
+        ops=[OpData(key=key, value=float(value or 0), remove=value is None) for key, value in values.items()],
+    )
+    request = AlterClientQuotasRequest(entries=[entry])
+    send = partial(router.send, request, AlterClientQuotasResponse, results_field="entries")
+    await router.call_with_retries(send, writes="AlterClientQuotas")

@@ -90,20 +90,17 @@ class Registrations:
                 self.finalized[record.name] = record.feature_level
 
 
-class RegistrationReader(MetadataObserver):
-    """Follows the registrations in the leader's log. Needs CLUSTER_ACTION on the cluster."""
+async def read_registrations(observer: MetadataObserver, state: Registrations) -> Registrations:
+    """Advance ``state`` to the high watermark, and return it. That needs CLUSTER_ACTION on the cluster.
 
-    async def catch_up(self, state: Registrations) -> Registrations:
-        """Advance ``state`` to the high watermark, and return it.
-
-        If a snapshot has to be loaded, a new object is returned instead.
-        """
-        consumer = _RegistrationConsumer(state, self._schema_set)
-        try:
-            await read_committed(self, consumer, state.end_offset, state.epoch)
-        except DecodeError as error:
-            raise ClientError(f"invalid metadata log after offset {consumer.state.end_offset}: {error}") from error
-        return consumer.state
+    If a snapshot has to be loaded, a new object is returned instead.
+    """
+    consumer = _RegistrationConsumer(state, observer.router.schema_set)
+    try:
+        await read_committed(observer, consumer, state.end_offset, state.epoch)
+    except DecodeError as error:
+        raise ClientError(f"invalid metadata log after offset {consumer.state.end_offset}: {error}") from error
+    return consumer.state
 
 
 @dataclass(slots=True)

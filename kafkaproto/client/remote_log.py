@@ -19,6 +19,7 @@ from kafkaproto.client.committed_batches import StalledReadError, read_committed
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.router import report_retries
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
@@ -111,7 +112,7 @@ async def _get_address(connection: Connection, deadline: float) -> Address:
 async def describe_quorum_if_permitted(observer: MetadataObserver) -> QuorumInfo | None:
     """Describe the metadata quorum, or return ``None`` if the principal lacks the permission."""
     try:
-        return await observer.describe_metadata_quorum()
+        return await describe_metadata_quorum(observer.router)
     except AdminError as error:
         if error.api == "DescribeQuorum" and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED:
             return None

@@ -11,14 +11,13 @@ A retry waits while the node throttles the client, and after REBOOTSTRAP_REQUIRE
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from dataclasses import replace
 from functools import partial
-from types import TracebackType
-from typing import Self, TypeVar
+from typing import Any, Self, TypeVar
 
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
-from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, require_broker
 from kafkaproto.client.config import ClientConfig, Settings
 from kafkaproto.client.connect import Connector, open_stream
@@ -72,12 +71,11 @@ _WRONG_NODE_ERRORS = {
 
 
 class RequestRouter:
-    """Sends requests to the right node, with retries. `AdminClient` documents the constructor's arguments."""
+    """Sends requests to the right node, with retries. `AdminClient` documents the constructor's arguments.
 
-    _FINDS_LEADER_BY_FETCH = False
-    """Whether the leader is identified with Fetch instead of DescribeCluster. See `LeaderFinder`."""
+    With ``finds_leader_by_fetch``, the leader is identified with Fetch instead of DescribeCluster. See `LeaderFinder`.
+    """
 
-    @check_arguments
     def __init__(
         self,
         *,
@@ -87,43 +85,41 @@ class RequestRouter:
         connect: Connector = open_stream,
         schema_set: SchemaSet | None = None,
         on_retry: Callable[[ClientError], None] | None = None,
+        finds_leader_by_fetch: bool = False,
     ) -> None:
         if bootstrap_controllers is not None and bootstrap_servers is None:
             role = CONTROLLER
-            self._endpoint_type = CONTROLLERS
-            self._bootstrap = _parse_bootstrap("bootstrap.controllers", bootstrap_controllers)
+            self.endpoint_type = CONTROLLERS
+            self.bootstrap = _parse_bootstrap("bootstrap.controllers", bootstrap_controllers)
         elif bootstrap_servers is not None and bootstrap_controllers is None:
             role = BROKER
-            self._endpoint_type = BROKERS
-            self._bootstrap = _parse_bootstrap("bootstrap.servers", bootstrap_servers)
+            self.endpoint_type = BROKERS
+            self.bootstrap = _parse_bootstrap("bootstrap.servers", bootstrap_servers)
         else:
             raise ConfigError("bootstrap", "give either controllers or servers")
 
         if isinstance(config, Mapping):
             config = ClientConfig.from_mapping(config)
-        self._config = config or ClientConfig()
+        self.config = config or ClientConfig()
 
-        self._connect = connect
-        self._schema_set = schema_set or SchemaSet.bundled()
-        self._on_retry = on_retry
-        self._discovery = Discovery(self._bootstrap, role, self._config, connect=connect, schema_set=self._schema_set)
-        self._leader = LeaderFinder(self._discovery, by_fetch=self._FINDS_LEADER_BY_FETCH)
+        self.connector = connect
+        self.schema_set = schema_set or SchemaSet.bundled()
+        self.on_retry = on_retry
+        self.discovery = Discovery(self.bootstrap, role, self.config, connect=connect, schema_set=self.schema_set)
+        self.leader = LeaderFinder(self.discovery, by_fetch=finds_leader_by_fetch)
 
     async def __aenter__(self) -> Self:
         _require_trio()
         return self
 
-    async def __aexit__(
-        self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None
-    ) -> None:
-        await self._discovery.aclose()
+    async def __aexit__(self, *_: object) -> None:
+        await self.discovery.aclose()
 
     @property
     def known_cluster_id(self) -> str | None:
         """The cluster id that connections are verified against, or ``None`` if it has not been learned."""
-        return self._discovery.identity.cluster_id
+        return self.discovery.identity.cluster_id
 
-    @check_arguments
     async def request(
         self,
         message: Message,
@@ -133,47 +129,33 @@ class RequestRouter:
         version: int | None = None,
         node: int | None = None,
     ) -> R:
-        """Send any request to the active controller, or to a broker if the client has bootstrap servers.
-
-            await admin.request(CreateTopicsRequest(topics=[...]), CreateTopicsResponse)
-
-        ``answer`` is the class of the response. Without ``version``, the request is sent in the highest common version
-        that carries all its fields, or else in the highest common version. Raises ``UnsupportedVersionError`` if the
-        message lacks ``version``, and ``UnsupportedByServerError`` if the server lacks it.
-
-        Raises ``AdminError`` for a top-level error code. The caller must check nested error codes, such as the code of
-        each topic. Error codes in ``final`` are not retried.
-
-        ``node`` is the id of the node to send to instead, such as a partition's leader. It is a controller if the
-        client has bootstrap controllers, and otherwise a broker. The call waits until the cluster lists that node. An
-        error that refers to another node, such as NOT_COORDINATOR, is not retried.
-        """
+        """Send any request with retries, as `AdminClient.request` documents."""
         require_matching_types(message, answer)
         if version is not None:
             require_valid_version(type(message), version)
         if node is not None:
             if node < 0:
                 raise ConfigError("node", f"expected a node id, got {node}")
-            final = {*final, *_WRONG_NODE_ERRORS[self._endpoint_type]}
+            final = {*final, *_WRONG_NODE_ERRORS[self.endpoint_type]}
 
         async def attempt(deadline: float) -> R:
             if node is None:
-                connection = await self._connect_for_writing(deadline)
+                connection = await self.connect_for_writing(deadline)
             else:
-                connection = await self._connect_to_listed(node, deadline)
+                connection = await self.connect_to_listed(node, deadline)
             chosen_version = version
             if chosen_version is None:
                 chosen_version = choose_version(message, connection.list_common_versions(type(message)))
-            return await self._send_on(connection, message, answer, deadline, version=chosen_version)
+            return await self.send_on(connection, message, answer, deadline, version=chosen_version)
 
-        return await self._call_with_retries(attempt, final=final, writes=find_written_api(message))
+        return await self.call_with_retries(attempt, final=final, writes=find_written_api(message))
 
-    async def _send(self, message: Message, response_class: type[R], deadline: float, results_field: str = "") -> R:
-        """Send a request once, to the node that accepts changes. See `_send_on`."""
-        connection = await self._connect_for_writing(deadline)
-        return await self._send_on(connection, message, response_class, deadline, results_field)
+    async def send(self, message: Message, response_class: type[R], deadline: float, results_field: str = "") -> R:
+        """Send a request once, to the node that accepts changes. See `send_on`."""
+        connection = await self.connect_for_writing(deadline)
+        return await self.send_on(connection, message, response_class, deadline, results_field)
 
-    async def _send_on(
+    async def send_on(
         self,
         connection: Connection,
         message: Message,
@@ -188,7 +170,7 @@ class RequestRouter:
         ``results_field`` may name a list in the response, whose entries are checked for errors too.
         """
         if find_written_api(message):
-            self._require_verified(connection)
+            self.require_verified(connection)
         response = await connection.request(message, response_class, deadline, version=version)
 
         api = message.NAME.removesuffix("Request")
@@ -203,48 +185,48 @@ class RequestRouter:
             check(api, ErrorCode.NOT_CONTROLLER, message=None, connection=connection)
         return response
 
-    def _require_verified(self, connection: Connection) -> None:
+    def require_verified(self, connection: Connection) -> None:
         """Raise ``ClusterIdError`` if the node's cluster is not known, since a change must not be sent there."""
-        if connection.address in self._discovery.identity.unverified:
+        if connection.address in self.discovery.identity.unverified:
             raise ClusterIdError(connection.address, "may belong to another cluster: no cluster id could be learned")
 
-    def _compute_deadline(self) -> float:
+    def compute_deadline(self) -> float:
         """Return the deadline of a call that begins now."""
         _require_trio()
-        return trio.current_time() + self._config.default_api_timeout_ms / 1000
+        return trio.current_time() + self.config.default_api_timeout_ms / 1000
 
-    async def _call_with_retries(
+    async def call_with_retries(
         self, attempt: Callable[[float], Awaitable[T]], final: Collection[int] = (), writes: str | None = None
     ) -> T:
         """Call ``attempt`` with the call's deadline until it succeeds, fails with a final error or runs out of time.
 
         Error codes in ``final`` are not retried. ``writes`` names the API by which the call changes state, if any.
         """
-        timeout_s = self._config.default_api_timeout_ms / 1000
-        deadline = self._compute_deadline()
-        backoff_s = self._config.retry_backoff_ms / 1000
+        timeout_s = self.config.default_api_timeout_ms / 1000
+        deadline = self.compute_deadline()
+        backoff_s = self.config.retry_backoff_ms / 1000
         has_lost_response = False
         is_outcome_unknown = False
         last_error: ClientError | None = None
-        book = self._discovery.book
+        book = self.discovery.book
 
         try:
-            for retries_used in range(self._config.retries + 1):
+            for retries_used in range(self.config.retries + 1):
                 try:
                     return await restart_if_closed(partial(attempt, deadline))
                 except ClientError as error:
                     # Another controller may be active now. The next attempt finds out.
-                    self._leader.forget(error)
+                    self.leader.forget(error)
                     book.explain(error)
                     if isinstance(error, AdminError):
                         error.after_lost_connection = has_lost_response
                         if error.code == ErrorCode.REBOOTSTRAP_REQUIRED:
-                            await self._discovery.rebootstrap()
-                    await self._discovery.pool.check_sasl(error)
+                            await self.discovery.rebootstrap()
+                    await self.discovery.pool.check_sasl(error)
 
                     if may_have_written(error, writes):
                         is_outcome_unknown = True
-                    if not is_retriable(error, final) or retries_used == self._config.retries:
+                    if not is_retriable(error, final) or retries_used == self.config.retries:
                         raise
                     if isinstance(error, ConnectionLostError) and error.api not in SETUP_APIS:
                         has_lost_response = True
@@ -256,7 +238,7 @@ class RequestRouter:
                     raise DeadlineError(timeout_s, last_error) from last_error
                 self._prepare_retry(last_error)
                 await trio.sleep(backoff_s)
-                backoff_s = min(backoff_s * 2, self._config.retry_backoff_max_ms / 1000)
+                backoff_s = min(backoff_s * 2, self.config.retry_backoff_max_ms / 1000)
         except ClientError as error:
             # This also covers the errors that the loop itself raises, such as DeadlineError.
             book.explain(error)
@@ -266,58 +248,80 @@ class RequestRouter:
 
     def _prepare_retry(self, error: ClientError) -> None:
         """Report the error to ``on_retry``, and choose the node that the next attempt asks first."""
-        if self._on_retry is not None:
-            self._on_retry(error)
+        if self.on_retry is not None:
+            self.on_retry(error)
         if not isinstance(error, NodeUnreachableError):
             # This node's view may be stale, so ask the next one.
-            book = self._discovery.book
+            book = self.discovery.book
             book.demote(book.seeds[0])
 
-    async def _connect_to_any(self, deadline: float) -> Connection:
+    async def connect_to_any(self, deadline: float) -> Connection:
         """Connect to the first reachable node. Raises ``WrongRoleError`` if a bootstrap server is a controller."""
-        connection = await self._discovery.connect_to_any(deadline)
-        if self._endpoint_type == BROKERS:
+        connection = await self.discovery.connect_to_any(deadline)
+        if self.endpoint_type == BROKERS:
             require_broker(connection)
         return connection
 
-    async def _connect_to_listed(self, node_id: int, deadline: float) -> Connection:
+    async def connect_to_listed(self, node_id: int, deadline: float) -> Connection:
         """Connect to the node with this id. Raises ``NotReadyError`` if the cluster does not list it."""
-        responder, cluster = await self._discovery.describe(deadline)
+        responder, cluster = await self.discovery.describe(deadline)
         node = cluster.node(node_id)
         if node is None:
             raise NotReadyError(responder.address, f"no node {node_id} is listed")
-        return await self._connect_to_node(node, deadline)
+        return await self.connect_to_node(node, deadline)
 
-    async def _connect_to_node(self, node: Node, deadline: float) -> Connection:
-        book = self._discovery.book
+    async def connect_to_node(self, node: Node, deadline: float) -> Connection:
+        book = self.discovery.book
         is_known_leader = node.id == book.leader_id and node in book.nodes
         if is_known_leader and node.address not in book.bootstrap:
             # As for any other call, a bootstrap address of the leader is preferred to its advertised address.
-            self._leader.forget()
-            connection = await self._leader.connect(deadline)
+            self.leader.forget()
+            connection = await self.leader.connect(deadline)
             # The lookup may have found a different leader.
             if node.id == book.leader_id:
                 return connection
 
         # A static quorum works even if all its controllers advertise one address. Real brokers can't share an address.
         confirm = book.role == CONTROLLER
-        return await self._discovery.connect_to_node(book.role, node.id, [node.address], deadline, confirm=confirm)
+        return await self.discovery.connect_to_node(book.role, node.id, [node.address], deadline, confirm=confirm)
 
-    async def _connect_for_writing(self, deadline: float) -> Connection:
+    async def connect_for_writing(self, deadline: float) -> Connection:
         """Connect to the node that accepts changes: the active controller, or any broker."""
-        if self._endpoint_type == CONTROLLERS:
-            return await self._leader.connect(deadline)
-        return await self._connect_to_any(deadline)
+        if self.endpoint_type == CONTROLLERS:
+            return await self.leader.connect(deadline)
+        return await self.connect_to_any(deadline)
 
-    async def _read_description(self, deadline: float, *, include_fenced_brokers: bool = False) -> ClusterDescription:
-        _, cluster = await self._discovery.describe(deadline, include_fenced_brokers=include_fenced_brokers)
+    async def read_description(self, deadline: float, *, include_fenced_brokers: bool = False) -> ClusterDescription:
+        _, cluster = await self.discovery.describe(deadline, include_fenced_brokers=include_fenced_brokers)
         return cluster
 
-    async def _read_quorum(self, deadline: float) -> QuorumInfo:
-        connection = await self._connect_for_writing(deadline)
+    async def read_quorum(self, deadline: float) -> QuorumInfo:
+        connection = await self.connect_for_writing(deadline)
         quorum = await read_quorum(connection, deadline)
-        self._discovery.book.record_quorum(quorum)
+        self.discovery.book.record_quorum(quorum)
         return quorum
+
+    async def read_log_end(self, deadline: float) -> QuorumInfo:
+        """Return the quorum with a known high watermark. The records of every later change begin at or after it."""
+        connection = await self.connect_for_writing(deadline)
+        quorum = await self.read_quorum(deadline)
+        if quorum.high_watermark < 0:
+            raise NotReadyError(connection.address, "the new leader has no high watermark yet")
+        return quorum
+
+    def build_client_arguments(self) -> dict[str, Any]:
+        """Return the keyword arguments that construct another client of the same cluster."""
+        addresses = list(self.bootstrap)
+        # The bootstrap nodes may have failed since the call began.
+        if self.leader.last_address is not None:
+            addresses.append(self.leader.last_address)
+        return {
+            "bootstrap_controllers": [str(address) for address in addresses],
+            "config": replace(self.config, expect_cluster_id=self.discovery.identity.cluster_id),
+            "connect": self.connector,
+            "schema_set": self.schema_set,
+            "on_retry": self.on_retry,
+        }
 
 
 def _parse_bootstrap(option: str, value: str | Address | Iterable[str | Address]) -> Sequence[Address]:

@@ -15,17 +15,20 @@ import trio
 
 from kafkaproto.client import fetch_activity
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.cluster_description import BROKERS
 from kafkaproto.client.connection import Connection
-from kafkaproto.client.controller_lookup import ControllerLookup
-from kafkaproto.client.controller_status import ControllerStatusAdmin
+from kafkaproto.client.controller_lookup import make_observer
+from kafkaproto.client.controller_status import probe_listed_node, read_broker_registrations
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.endpoint_probe import VACATED
 from kafkaproto.client.errors import ClientError
 from kafkaproto.client.fetching_brokers import select_broker_addresses
 from kafkaproto.client.node_configs import read_own_configs
 from kafkaproto.client.node_probe import ask_node
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import RUNNING_MS, QuorumInfo
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import PROCESS_ROLES
 from kafkaproto.config.node_listeners import split_list
 from kafkaproto.protocol.addresses import Address
@@ -41,126 +44,129 @@ class NodeSurvey:
     controller_addresses: dict[int, list[Address]] = field(default_factory=dict)
 
 
-class RunningNodesAdmin(ControllerStatusAdmin, ControllerLookup):
-    """Adds the reads before the removal of a broker or a voter to the admin client."""
+async def watch_node(router: RequestRouter, node_id: int) -> fetch_activity.FetchActivity | None:
+    """Watch the quorum until a node with this id fetches again. Return ``None`` if none does."""
+    quorum = await describe_metadata_quorum(router)
+    age_ms = quorum.find_fetch_age_ms(node_id)
+    if age_ms is not None and age_ms >= RUNNING_MS:
+        return None
 
-    async def watch_node(self, node_id: int) -> fetch_activity.FetchActivity | None:
-        """Watch the quorum until a node with this id fetches again. Return ``None`` if none does."""
-        quorum = await self.describe_metadata_quorum()
-        age_ms = quorum.find_fetch_age_ms(node_id)
-        if age_ms is not None and age_ms >= RUNNING_MS:
-            return None
+    # A node that has just stopped must not count. An unknown one is watched too, since the leader may be new.
+    if age_ms is not None:
+        await trio.sleep(fetch_activity.DETECTION_S)
+        quorum = await describe_metadata_quorum(router)
+    activity = await fetch_activity.watch_fetches(
+        quorum, partial(describe_metadata_quorum, router), until=lambda activity: activity.is_fetching(node_id)
+    )
+    return activity if activity.is_fetching(node_id) else None
 
-        # A node that has just stopped must not count. An unknown one is watched too, since the leader may be new.
-        if age_ms is not None:
-            await trio.sleep(fetch_activity.DETECTION_S)
-            quorum = await self.describe_metadata_quorum()
-        activity = await fetch_activity.watch_fetches(
-            quorum, self.describe_metadata_quorum, until=lambda activity: activity.is_fetching(node_id)
-        )
-        return activity if activity.is_fetching(node_id) else None
 
-    async def has_broker_role(self, quorum: QuorumInfo, node_id: int) -> bool:
-        """Return whether the node that fetches under this id is a broker, and not only a controller.
+async def has_broker_role(router: RequestRouter, quorum: QuorumInfo, node_id: int) -> bool:
+    """Return whether the node that fetches under this id is a broker, and not only a controller.
 
-        Raises ``ClientError`` if it may be either, and does not show its roles.
-        """
-        # The roles need a further permission, and perhaps other client settings, so they are the last resort.
-        if await self._is_evidently_broker(quorum, node_id):
-            return True
-        survey = await self.survey_nodes(quorum, [node_id], [PROCESS_ROLES])
-        if node_id in survey.failures:
-            raise survey.failures[node_id]
-        return BROKER in split_list(survey.configs[node_id].get(PROCESS_ROLES, ""))
+    Raises ``ClientError`` if it may be either, and does not show its roles.
+    """
+    # The roles need a further permission, and perhaps other client settings, so they are the last resort.
+    if await _is_evidently_broker(router, quorum, node_id):
+        return True
+    survey = await survey_nodes(router, quorum, [node_id], [PROCESS_ROLES])
+    if node_id in survey.failures:
+        raise survey.failures[node_id]
+    return BROKER in split_list(survey.configs[node_id].get(PROCESS_ROLES, ""))
 
-    async def _is_evidently_broker(self, quorum: QuorumInfo, node_id: int) -> bool:
-        """Return whether the listed nodes show that the node which fetches is a broker."""
-        node = (await self.describe_cluster()).node(node_id)
-        if self._endpoint_type == BROKERS:
-            # Brokers list only those that are unfenced.
-            return node is not None
-        if _is_voter(quorum, node_id):
-            return False
-        # A running controller registers itself, and listens at that address.
-        return node is None or (self._discovery.book.is_dialable(node.address) and await self._probe(node) in VACATED)
 
-    async def survey_nodes(self, quorum: QuorumInfo, node_ids: Collection[int], names: list[str]) -> NodeSurvey:
-        """Read the configs ``names`` of these running nodes, whatever their roles are. ``names`` has process.roles."""
-        survey = NodeSurvey()
-        # A combined voter shows its configs at either listener, and the client may reach only those of its own role.
-        is_at_brokers = self._endpoint_type == BROKERS
-        asked_ids = {node_id for node_id in node_ids if is_at_brokers or not _is_voter(quorum, node_id)}
-        broker_ids = await self._ask_brokers(survey, asked_ids, names) if asked_ids else set()
-        for voter in quorum.voters:
-            # A separate broker may have the id of a voter.
-            if CONTROLLER not in split_list(survey.configs.get(voter.replica_id, {}).get(PROCESS_ROLES, "")):
-                survey.configs.pop(voter.replica_id, None)
-        remaining_ids = set(node_ids) - survey.configs.keys()
-        await self._ask_controllers(survey, quorum, remaining_ids, names, possible_broker_ids=broker_ids)
-        return survey
+async def _is_evidently_broker(router: RequestRouter, quorum: QuorumInfo, node_id: int) -> bool:
+    """Return whether the listed nodes show that the node which fetches is a broker."""
+    node = (await describe_cluster(router)).node(node_id)
+    if router.endpoint_type == BROKERS:
+        # Brokers list only those that are unfenced.
+        return node is not None
+    if _is_voter(quorum, node_id):
+        return False
+    # A running controller registers itself, and listens at that address.
+    return node is None or (
+        router.discovery.book.is_dialable(node.address) and await probe_listed_node(router, node) in VACATED
+    )
 
-    async def _ask_brokers(self, survey: NodeSurvey, node_ids: set[int], names: list[str]) -> set[int]:
-        """Add the configs of the brokers among these nodes to the survey. Return the ids that may be brokers."""
-        addresses: dict[int, Sequence[Address]] = {}
-        try:
-            if self._endpoint_type == BROKERS:
-                # This list lacks the fenced brokers, so it rules out no id.
-                brokers = (await self.describe_cluster()).nodes
-                addresses = {broker.id: [broker.address] for broker in brokers if broker.id in node_ids}
-            else:
-                registered = await self._read_broker_registrations()
-                node_ids = node_ids & registered.keys()
-                for node_id in node_ids:
-                    try:
-                        endpoints = registered[node_id].end_points
-                        addresses[node_id] = select_broker_addresses(self._discovery, node_id, endpoints)
-                    except ClientError as error:
-                        survey.failures[node_id] = error
-        except ClientError as error:
-            survey.failures |= dict.fromkeys(node_ids, error)
-        await _ask_nodes(survey, self._discovery, BROKER, addresses, names)
-        return node_ids
 
-    async def _ask_controllers(
-        self,
-        survey: NodeSurvey,
-        quorum: QuorumInfo,
-        node_ids: set[int],
-        names: list[str],
-        possible_broker_ids: set[int],
-    ) -> None:
-        """Add the registered controllers to the survey, and the configs of those among these nodes."""
-        failure = ClientError("it is listed neither as an unfenced broker nor as a controller that this client can ask")
-        try:
-            async with self._open_controllers() as discovery:
-                book = discovery.book
-                book.record_quorum(quorum)
-                survey.controller_addresses = {node.id: [node.address] for node in book.nodes}
-                # A broker may have the id of a stale controller, and credentials must not go to that address.
-                doubtful_ids = possible_broker_ids if discovery.pool.is_secured else set()
-                safe_ids = {
-                    node.id for node in book.nodes if node.id not in doubtful_ids or node.address in book.bootstrap
-                }
-                addresses = {
-                    node_id: book.find_addresses(node_id) for node_id in node_ids & (book.voter_ids | safe_ids)
-                }
-                await _ask_nodes(survey, discovery, CONTROLLER, addresses, names)
-        except ClientError as error:
-            failure = error
-        for node_id in node_ids - survey.configs.keys():
-            survey.failures.setdefault(node_id, failure)
+async def survey_nodes(
+    router: RequestRouter, quorum: QuorumInfo, node_ids: Collection[int], names: list[str]
+) -> NodeSurvey:
+    """Read the configs ``names`` of these running nodes, whatever their roles are. ``names`` has process.roles."""
+    survey = NodeSurvey()
+    # A combined voter shows its configs at either listener, and the client may reach only those of its own role.
+    is_at_brokers = router.endpoint_type == BROKERS
+    asked_ids = {node_id for node_id in node_ids if is_at_brokers or not _is_voter(quorum, node_id)}
+    broker_ids = await _ask_brokers(router, survey, asked_ids, names) if asked_ids else set()
+    for voter in quorum.voters:
+        # A separate broker may have the id of a voter.
+        if CONTROLLER not in split_list(survey.configs.get(voter.replica_id, {}).get(PROCESS_ROLES, "")):
+            survey.configs.pop(voter.replica_id, None)
+    remaining_ids = set(node_ids) - survey.configs.keys()
+    await _ask_controllers(router, survey, quorum, remaining_ids, names, possible_broker_ids=broker_ids)
+    return survey
 
-    @asynccontextmanager
-    async def _open_controllers(self) -> AsyncIterator[Discovery]:
-        """Yield the way to the controllers, which knows their registrations."""
-        if self._endpoint_type != BROKERS:
-            await self.describe_cluster()
-            yield self._discovery
-            return
-        async with await self.make_observer() as observer:
-            # The controllers are often closed to the clients of the brokers, so this is not retried.
-            await observer.discovery.describe(observer.discovery.pool.make_node_deadline())
-            yield observer.discovery
+
+async def _ask_brokers(router: RequestRouter, survey: NodeSurvey, node_ids: set[int], names: list[str]) -> set[int]:
+    """Add the configs of the brokers among these nodes to the survey. Return the ids that may be brokers."""
+    addresses: dict[int, Sequence[Address]] = {}
+    try:
+        if router.endpoint_type == BROKERS:
+            # This list lacks the fenced brokers, so it rules out no id.
+            brokers = (await describe_cluster(router)).nodes
+            addresses = {broker.id: [broker.address] for broker in brokers if broker.id in node_ids}
+        else:
+            registered = await read_broker_registrations(router)
+            node_ids = node_ids & registered.keys()
+            for node_id in node_ids:
+                try:
+                    endpoints = registered[node_id].end_points
+                    addresses[node_id] = select_broker_addresses(router.discovery, node_id, endpoints)
+                except ClientError as error:
+                    survey.failures[node_id] = error
+    except ClientError as error:
+        survey.failures |= dict.fromkeys(node_ids, error)
+    await _ask_nodes(survey, router.discovery, BROKER, addresses, names)
+    return node_ids
+
+
+async def _ask_controllers(
+    router: RequestRouter,
+    survey: NodeSurvey,
+    quorum: QuorumInfo,
+    node_ids: set[int],
+    names: list[str],
+    possible_broker_ids: set[int],
+) -> None:
+    """Add the registered controllers to the survey, and the configs of those among these nodes."""
+    failure = ClientError("it is listed neither as an unfenced broker nor as a controller that this client can ask")
+    try:
+        async with _open_controllers(router) as discovery:
+            book = discovery.book
+            book.record_quorum(quorum)
+            survey.controller_addresses = {node.id: [node.address] for node in book.nodes}
+            # A broker may have the id of a stale controller, and credentials must not go to that address.
+            doubtful_ids = possible_broker_ids if discovery.pool.is_secured else set()
+            safe_ids = {node.id for node in book.nodes if node.id not in doubtful_ids or node.address in book.bootstrap}
+            addresses = {node_id: book.find_addresses(node_id) for node_id in node_ids & (book.voter_ids | safe_ids)}
+            await _ask_nodes(survey, discovery, CONTROLLER, addresses, names)
+    except ClientError as error:
+        failure = error
+    for node_id in node_ids - survey.configs.keys():
+        survey.failures.setdefault(node_id, failure)
+
+
+@asynccontextmanager
+async def _open_controllers(router: RequestRouter) -> AsyncIterator[Discovery]:
+    """Yield the way to the controllers, which knows their registrations."""
+    if router.endpoint_type != BROKERS:
+        await describe_cluster(router)
+        yield router.discovery
+        return
+    async with await make_observer(router) as observer:
+        # The controllers are often closed to the clients of the brokers, so this is not retried.
+        await observer.discovery.describe(observer.discovery.pool.make_node_deadline())
+        yield observer.discovery
 
 
 def _is_voter(quorum: QuorumInfo, node_id: int) -> bool:

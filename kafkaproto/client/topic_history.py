@@ -12,12 +12,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 
-from kafkaproto.client.cluster import build_unknown_outcome
 from kafkaproto.client.cluster_description import BROKERS
 from kafkaproto.client.errors import ClientError
-from kafkaproto.client.item_calls import ItemAdmin, ItemResults, find_rejected_repeats
+from kafkaproto.client.item_calls import ItemResults, find_rejected_repeats
 from kafkaproto.client.observation import Observation
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.topic_states import TopicState
+from kafkaproto.client.verification import build_unknown_outcome, wait_for_change
 from kafkaproto.protocol.error_codes import ErrorCode
 
 Judge = Callable[[str, TopicState | None, TopicState | None], bool | None]
@@ -29,60 +30,64 @@ Judge = Callable[[str, TopicState | None, TopicState | None], bool | None]
 _TopicStates = Mapping[str, TopicState]
 
 
-class TopicHistoryAdmin(ItemAdmin):
-    """The base class of `TopicsAdmin` that verifies changes after a lost response."""
+def observe_log_end(router: RequestRouter) -> Observation[int]:
+    """Return an observation of the high watermark, to be read before a change."""
 
-    def _observe_log_end(self) -> Observation[int]:
-        """Return an observation of the high watermark, to be read before a change."""
+    async def observe(deadline: float) -> int:
+        if router.endpoint_type == BROKERS:
+            raise ClientError("a broker's metadata may be stale")
+        quorum = await router.read_log_end(deadline)
+        return quorum.high_watermark
 
-        async def observe(deadline: float) -> int:
-            if self._endpoint_type == BROKERS:
-                raise ClientError("a broker's metadata may be stale")
-            quorum = await self._read_log_end(deadline)
-            return quorum.high_watermark
+    return Observation(observe, router.config)
 
-        return Observation(observe, self._config)
 
-    async def _read_history(
-        self, names: Collection[str], log_end: Observation[int]
-    ) -> tuple[_TopicStates, _TopicStates]:
-        """Return the states of the topics before and after the change, as `TopicLogReader.read_topics` does."""
-        from kafkaproto.client.topic_log import TopicLogReader
+async def _read_history(
+    router: RequestRouter, names: Collection[str], log_end: Observation[int]
+) -> tuple[_TopicStates, _TopicStates]:
+    """Return the states of the topics before and after the change, as `read_topic_states` does."""
+    from kafkaproto.client.observer import MetadataObserver
+    from kafkaproto.client.topic_log import read_topic_states
 
-        if isinstance(log_end.state, ClientError):
-            raise log_end.state
-        async with TopicLogReader(**self._build_client_arguments()) as reader:
-            return await reader.read_topics(names, log_end.state)
+    if isinstance(log_end.state, ClientError):
+        raise log_end.state
+    async with MetadataObserver(**router.build_client_arguments()) as observer:
+        return await read_topic_states(observer, names, log_end.state)
 
-    async def _resolve_rejected_retries(
-        self, results: ItemResults[str, None], rejection: ErrorCode, log_end: Observation[int], judge: Judge
-    ) -> Mapping[str, ClientError | None]:
-        """Return the results, after checking each ``rejection`` that an earlier attempt may have caused.
 
-        The result becomes a success if the earlier attempt made the change, stays the rejection if it did not, and
-        becomes an ``OutcomeUnknownError`` if the log does not show which.
-        """
-        unresolved = find_rejected_repeats(results, rejection)
-        if not unresolved:
-            return results.by_item
+async def resolve_rejected_retries(
+    router: RequestRouter,
+    results: ItemResults[str, None],
+    rejection: ErrorCode,
+    log_end: Observation[int],
+    judge: Judge,
+) -> Mapping[str, ClientError | None]:
+    """Return the results, after checking each ``rejection`` that an earlier attempt may have caused.
 
-        async def resolve_from_log() -> bool:
-            before, after = await self._read_history(unresolved, log_end)
-            for name in list(unresolved):
-                was_made = judge(name, before.get(name), after.get(name))
-                if was_made is None:
-                    continue
-                error = unresolved.pop(name)
-                error.outcome_unknown = False
-                results.by_item[name] = None if was_made else error
-            return not unresolved
-
-        try:
-            # The controller may reject a retry because of records that are not committed yet, so this has to wait.
-            await self._wait_for_change(
-                resolve_from_log, failure="the topic is not as requested, or another client has changed it"
-            )
-        except ClientError as reason:
-            for name, rejected_retry in unresolved.items():
-                results.by_item[name] = build_unknown_outcome(rejected_retry, reason)
+    The result becomes a success if the earlier attempt made the change, stays the rejection if it did not, and
+    becomes an ``OutcomeUnknownError`` if the log does not show which.
+    """
+    unresolved = find_rejected_repeats(results, rejection)
+    if not unresolved:
         return results.by_item
+
+    async def resolve_from_log() -> bool:
+        before, after = await _read_history(router, unresolved, log_end)
+        for name in list(unresolved):
+            was_made = judge(name, before.get(name), after.get(name))
+            if was_made is None:
+                continue
+            error = unresolved.pop(name)
+            error.outcome_unknown = False
+            results.by_item[name] = None if was_made else error
+        return not unresolved
+
+    try:
+        # The controller may reject a retry because of records that are not committed yet, so this has to wait.
+        await wait_for_change(
+            resolve_from_log, failure="the topic is not as requested, or another client has changed it"
+        )
+    except ClientError as reason:
+        for name, rejected_retry in unresolved.items():
+            results.by_item[name] = build_unknown_outcome(rejected_retry, reason)
+    return results.by_item

@@ -27,29 +27,27 @@ _PREFIXES = tuple(
 """The first two bytes of a record of each type, which identify it without decoding."""
 
 
-class TopicLogReader(MetadataObserver):
-    """Reads topics from the leader's log. Needs CLUSTER_ACTION on the cluster."""
+async def read_topic_states(
+    observer: MetadataObserver, names: Collection[str], offset: int
+) -> tuple[Mapping[str, TopicState], Mapping[str, TopicState]]:
+    """Return the states of the named topics before and after ``offset``, each by name.
 
-    async def read_topics(
-        self, names: Collection[str], offset: int
-    ) -> tuple[Mapping[str, TopicState], Mapping[str, TopicState]]:
-        """Return the states of the named topics before and after ``offset``, each by name.
+    The first mapping has the topics that existed before the record at ``offset``. The second has the latest topic
+    of each name that has existed since then, even if that topic has been deleted. The read needs CLUSTER_ACTION on the
+    cluster.
+    """
+    consumer = _TopicConsumer(frozenset(names), offset, observer.router.schema_set)
+    try:
+        await read_committed(observer, consumer)
+    except (BatchError, DecodeError) as error:
+        raise ClientError(f"invalid metadata log: {error}") from error
 
-        The first mapping has the topics that existed before the record at ``offset``. The second has the latest topic
-        of each name that has existed since then, even if that topic has been deleted.
-        """
-        consumer = _TopicConsumer(frozenset(names), offset, self._schema_set)
-        try:
-            await read_committed(self, consumer)
-        except (BatchError, DecodeError) as error:
-            raise ClientError(f"invalid metadata log: {error}") from error
-
-        if consumer.snapshot_end_offset > offset:
-            raise ClientError("a snapshot has replaced that part of the log")
-        if consumer.topics_before is None:
-            # The log has no record from the offset on, so nothing has changed.
-            return consumer.topics, consumer.topics
-        return consumer.topics_before, consumer.topics
+    if consumer.snapshot_end_offset > offset:
+        raise ClientError("a snapshot has replaced that part of the log")
+    if consumer.topics_before is None:
+        # The log has no record from the offset on, so nothing has changed.
+        return consumer.topics, consumer.topics
+    return consumer.topics_before, consumer.topics
 
 
 class _TopicConsumer:

@@ -4,14 +4,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
+from functools import partial
 
-from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.config import format_value
-from kafkaproto.client.configs import ConfigsAdmin, redact_values, select_secret_names
+from kafkaproto.client.configs import redact_values, select_secret_names
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError
-from kafkaproto.client.item_calls import find_error, order_by_name
-from kafkaproto.client.topic_history import TopicHistoryAdmin
+from kafkaproto.client.item_calls import call_for_items, find_error, order_by_name
+from kafkaproto.client.listings import connect_for_metadata
+from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.topic_history import observe_log_end, resolve_rejected_retries
 from kafkaproto.client.topic_states import TopicState, judge_creation, judge_deletion, judge_growth
 from kafkaproto.client.topic_views import NewTopic, TopicDescription, convert_topic
 from kafkaproto.common.constants import ConfigResourceType
@@ -39,116 +41,98 @@ _TOPIC_STATES_FIRST_VERSION = 6
 _TopicErrors = Sequence[ClientError | None]
 
 
-class TopicsAdmin(TopicHistoryAdmin, ConfigsAdmin):
-    """Adds the topic calls to the admin client."""
+async def create_topics(
+    router: RequestRouter, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
+) -> Mapping[str, ClientError | None]:
+    """Create topics, and return the error of each topic by name."""
+    api = "CreateTopics"
+    if isinstance(topics, NewTopic | str):
+        topics = [topics]
+    by_name = _index_by_name(topics)
 
-    @check_arguments
-    async def create_topics(
-        self, topics: NewTopic | str | Iterable[NewTopic | str], *, validate_only: bool = False
-    ) -> Mapping[str, ClientError | None]:
-        """Create topics, and return the error of each topic by name.
-
-        The error is ``None`` if the controller has created the topic. A topic that is given only by name takes the
-        cluster's defaults. The errors include TOPIC_ALREADY_EXISTS, INVALID_REPLICATION_FACTOR, INVALID_CONFIG and
-        TOPIC_AUTHORIZATION_FAILED.
-        """
-        api = "CreateTopics"
-        if isinstance(topics, NewTopic | str):
-            topics = [topics]
-        by_name = _index_by_name(topics)
-
-        async def send(connection: Connection, names: Sequence[str], deadline: float) -> _TopicErrors:
-            request = CreateTopicsRequest(
-                topics=[_build_creatable_topic(by_name[name]) for name in names],
-                timeout_ms=self._config.request_timeout_ms,
-                validate_only=validate_only,
-            )
-            response = await connection.request(request, CreateTopicsResponse, deadline)
-            _redact_error_messages(response, by_name)
-            errors = {result.name: find_error(api, result, connection) for result in response.topics}
-            return order_by_name(api, names, errors, connection)
-
-        def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
-            return judge_creation(by_name[name], before, after)
-
-        if validate_only:
-            results = await self._call_for_items(api, by_name, send, writes=False)
-            return results.by_item
-
-        log_end = self._observe_log_end()
-        results = await self._call_for_items(api, by_name, send, writes=True, observation=log_end)
-        return await self._resolve_rejected_retries(results, ErrorCode.TOPIC_ALREADY_EXISTS, log_end, judge)
-
-    @check_arguments
-    async def describe_topics(self, names: str | Iterable[str]) -> Mapping[str, TopicDescription | ClientError]:
-        """Return the description of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION.
-
-        Requires bootstrap servers. A broker may show a change a moment after the call that made it has returned.
-        """
-        names = [names] if isinstance(names, str) else names
-        results = await self._call_for_items(
-            "Metadata", names, _read_topics, writes=False, connect=self._connect_for_metadata
+    async def send(connection: Connection, names: Sequence[str], deadline: float) -> _TopicErrors:
+        request = CreateTopicsRequest(
+            topics=[_build_creatable_topic(by_name[name]) for name in names],
+            timeout_ms=router.config.request_timeout_ms,
+            validate_only=validate_only,
         )
+        response = await connection.request(request, CreateTopicsResponse, deadline)
+        _redact_error_messages(response, by_name)
+        errors = {result.name: find_error(api, result, connection) for result in response.topics}
+        return order_by_name(api, names, errors, connection)
+
+    def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
+        return judge_creation(by_name[name], before, after)
+
+    if validate_only:
+        results = await call_for_items(router, api, by_name, send, writes=False)
         return results.by_item
 
-    @check_arguments
-    async def create_partitions(
-        self, counts: Mapping[str, int], *, validate_only: bool = False
-    ) -> Mapping[str, ClientError | None]:
-        """Increase each topic's partition count to the given total, and return the error of each topic by name.
+    log_end = observe_log_end(router)
+    results = await call_for_items(router, api, by_name, send, writes=True, observation=log_end)
+    return await resolve_rejected_retries(router, results, ErrorCode.TOPIC_ALREADY_EXISTS, log_end, judge)
 
-        The error is ``None`` on success. The errors include UNKNOWN_TOPIC_OR_PARTITION, and INVALID_PARTITIONS if the
-        topic already has that many partitions or more.
-        """
-        api = "CreatePartitions"
 
-        async def send(connection: Connection, names: Sequence[str], deadline: float) -> _TopicErrors:
-            request = CreatePartitionsRequest(
-                topics=[CreatePartitionsTopic(name=name, count=counts[name], assignments=None) for name in names],
-                timeout_ms=self._config.request_timeout_ms,
-                validate_only=validate_only,
-            )
-            response = await connection.request(request, CreatePartitionsResponse, deadline)
-            errors = {result.name: find_error(api, result, connection) for result in response.results}
-            return order_by_name(api, names, errors, connection)
+async def describe_topics(
+    router: RequestRouter, names: str | Iterable[str]
+) -> Mapping[str, TopicDescription | ClientError]:
+    """Return the description of each topic, or its error, such as UNKNOWN_TOPIC_OR_PARTITION."""
+    names = [names] if isinstance(names, str) else names
+    results = await call_for_items(
+        router, "Metadata", names, _read_topics, writes=False, connect=partial(connect_for_metadata, router)
+    )
+    return results.by_item
 
-        def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
-            return judge_growth(counts[name], before, after)
 
-        if validate_only:
-            results = await self._call_for_items(api, counts, send, writes=False)
-            return results.by_item
+async def create_partitions(
+    router: RequestRouter, counts: Mapping[str, int], *, validate_only: bool = False
+) -> Mapping[str, ClientError | None]:
+    """Increase each topic's partition count to the given total, and return the error of each topic by name."""
+    api = "CreatePartitions"
 
-        log_end = self._observe_log_end()
-        results = await self._call_for_items(api, counts, send, writes=True, observation=log_end)
-        return await self._resolve_rejected_retries(results, ErrorCode.INVALID_PARTITIONS, log_end, judge)
+    async def send(connection: Connection, names: Sequence[str], deadline: float) -> _TopicErrors:
+        request = CreatePartitionsRequest(
+            topics=[CreatePartitionsTopic(name=name, count=counts[name], assignments=None) for name in names],
+            timeout_ms=router.config.request_timeout_ms,
+            validate_only=validate_only,
+        )
+        response = await connection.request(request, CreatePartitionsResponse, deadline)
+        errors = {result.name: find_error(api, result, connection) for result in response.results}
+        return order_by_name(api, names, errors, connection)
 
-    @check_arguments
-    async def delete_topics(self, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
-        """Delete topics, and return the error of each topic by name.
+    def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
+        return judge_growth(counts[name], before, after)
 
-        The error is ``None`` if the controller has deleted the topic. The errors include UNKNOWN_TOPIC_OR_PARTITION,
-        TOPIC_AUTHORIZATION_FAILED and TOPIC_DELETION_DISABLED.
-        """
-        api = "DeleteTopics"
-        names = [names] if isinstance(names, str) else names
+    if validate_only:
+        results = await call_for_items(router, api, counts, send, writes=False)
+        return results.by_item
 
-        async def send(connection: Connection, pending: Sequence[str], deadline: float) -> _TopicErrors:
-            request = DeleteTopicsRequest(timeout_ms=self._config.request_timeout_ms)
-            if connection.version_of(DeleteTopicsRequest) >= _TOPIC_STATES_FIRST_VERSION:
-                request.topics = [DeleteTopicState(name=name) for name in pending]
-            else:
-                request.topic_names = list(pending)
-            response = await connection.request(request, DeleteTopicsResponse, deadline)
-            errors = {result.name or "": find_error(api, result, connection) for result in response.responses}
-            return order_by_name(api, pending, errors, connection)
+    log_end = observe_log_end(router)
+    results = await call_for_items(router, api, counts, send, writes=True, observation=log_end)
+    return await resolve_rejected_retries(router, results, ErrorCode.INVALID_PARTITIONS, log_end, judge)
 
-        def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
-            return judge_deletion(before, after)
 
-        log_end = self._observe_log_end()
-        results = await self._call_for_items(api, names, send, writes=True, observation=log_end)
-        return await self._resolve_rejected_retries(results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, log_end, judge)
+async def delete_topics(router: RequestRouter, names: str | Iterable[str]) -> Mapping[str, ClientError | None]:
+    """Delete topics, and return the error of each topic by name."""
+    api = "DeleteTopics"
+    names = [names] if isinstance(names, str) else names
+
+    async def send(connection: Connection, pending: Sequence[str], deadline: float) -> _TopicErrors:
+        request = DeleteTopicsRequest(timeout_ms=router.config.request_timeout_ms)
+        if connection.version_of(DeleteTopicsRequest) >= _TOPIC_STATES_FIRST_VERSION:
+            request.topics = [DeleteTopicState(name=name) for name in pending]
+        else:
+            request.topic_names = list(pending)
+        response = await connection.request(request, DeleteTopicsResponse, deadline)
+        errors = {result.name or "": find_error(api, result, connection) for result in response.responses}
+        return order_by_name(api, pending, errors, connection)
+
+    def judge(name: str, before: TopicState | None, after: TopicState | None) -> bool | None:
+        return judge_deletion(before, after)
+
+    log_end = observe_log_end(router)
+    results = await call_for_items(router, api, names, send, writes=True, observation=log_end)
+    return await resolve_rejected_retries(router, results, ErrorCode.UNKNOWN_TOPIC_OR_PARTITION, log_end, judge)
 
 
 async def _read_topics(

@@ -66,10 +66,9 @@ def _render_module(base: str, *, audience: str, example: str) -> str:
 
 
 def _iter_public_methods() -> Iterator[Callable[..., object]]:
-    for base in reversed(AdminClient.__mro__):
-        for name, value in vars(base).items():
-            if not name.startswith("_") and inspect.iscoroutinefunction(value):
-                yield value
+    for name, value in vars(AdminClient).items():
+        if not name.startswith("_") and inspect.iscoroutinefunction(value):
+            yield value
 
 
 def _render_method(definition: ast.AsyncFunctionDef, *, is_blocking: bool) -> str:

@@ -7,6 +7,7 @@ from collections import Counter
 from contextlib import AsyncExitStack
 from functools import partial
 
+from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.connection_options import add_command_config, add_connect_to
@@ -50,11 +51,10 @@ def _check_fork(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     """Run all checks, print each result and the totals, and return the exit code."""
     from kafkaproto.client import ClientConfig
-    from kafkaproto.client.registrations import RegistrationReader
     from kafkaproto.tools.inspect.fork_checks import ForkChecks, Status
 
-    def create_client(config: ClientConfig) -> RegistrationReader:
-        return RegistrationReader(**client_arguments(arguments, config, TOOL), schema_set=schemas)
+    def create_client(config: ClientConfig) -> MetadataObserver:
+        return MetadataObserver(**client_arguments(arguments, config, TOOL), schema_set=schemas)
 
     counts: Counter[Status] = Counter()
     async with AsyncExitStack() as clients:

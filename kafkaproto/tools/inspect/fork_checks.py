@@ -17,11 +17,14 @@ from contextlib import suppress
 from enum import Enum
 from typing import NamedTuple, Self
 
+from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClientError, ProtocolError, UnsupportedByServerError, error_name
 from kafkaproto.client.features import FeatureUpdate
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo
-from kafkaproto.client.registrations import RegistrationReader, get_feature_ranges
+from kafkaproto.client.registrations import get_feature_ranges
 from kafkaproto.client.views import Node
 from kafkaproto.messages import RegisterControllerRecord
 from kafkaproto.protocol.api_keys import ApiKey
@@ -88,7 +91,7 @@ class ForkChecks:
         probe: ForkProbe,
         quorum: QuorumInfo,
         controllers: Sequence[Node],
-        unauthorized: RegistrationReader | None,
+        unauthorized: MetadataObserver | None,
         test_id: int,
     ) -> None:
         self._probe = probe
@@ -111,10 +114,10 @@ class ForkChecks:
         """Whether the server marks a removed registration, instead of deleting it."""
 
     @classmethod
-    async def prepare(cls, reader: RegistrationReader, unauthorized: RegistrationReader | None) -> Self:
+    async def prepare(cls, reader: MetadataObserver, unauthorized: MetadataObserver | None) -> Self:
         """Inspect the cluster without changing it. Raises ``ClientError`` if it cannot be checked at all."""
-        cluster = await reader.describe_cluster()
-        quorum = await reader.describe_metadata_quorum()
+        cluster = await describe_cluster(reader.router)
+        quorum = await describe_metadata_quorum(reader.router)
         active = cluster.node(quorum.leader_id)
         if active is None:
             raise ClientError(f"the active controller {quorum.leader_id} is not listed by DescribeCluster")
@@ -165,7 +168,7 @@ class ForkChecks:
         """Run a check. Its verdict counts only if no response was lost, and the leader has not changed."""
         try:
             result = await _run_check(check)
-            quorum = await self._probe.reader.describe_metadata_quorum()
+            quorum = await describe_metadata_quorum(self._probe.reader.router)
         except ClientError as error:
             return Result(check.name, Status.INTERRUPTED, f"{error}; {_INTERRUPTION_ADVICE}")
         if quorum.leader_epoch != self._epoch:
@@ -217,9 +220,9 @@ class ForkChecks:
             return details[0]
         return f"{details[0]}, also at another controller"
 
-    async def _connect_to_standby(self, client: RegistrationReader | None = None) -> Connection | None:
+    async def _connect_to_standby(self, client: MetadataObserver | None = None) -> Connection | None:
         """Connect to the first reachable controller that follows the active one, or return ``None``."""
-        quorum = await self._probe.reader.describe_metadata_quorum()
+        quorum = await describe_metadata_quorum(self._probe.reader.router)
         for node in self._controllers:
             if node.id != self._active_id and quorum.is_fetching(node.id):
                 with suppress(ClientError):
@@ -336,7 +339,7 @@ class ForkChecks:
         Implementations differ, so both a rejection and a removal pass. The exception is the fork with a static quorum,
         which must reject the request.
         """
-        quorum = await self._probe.reader.describe_metadata_quorum()
+        quorum = await describe_metadata_quorum(self._probe.reader.router)
         log = await self._probe.read_log()
         registrations = dict(log.controllers)
         follower_ids = {voter.replica_id for voter in quorum.voters} - {self._active_id}

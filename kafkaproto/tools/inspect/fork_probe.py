@@ -11,7 +11,8 @@ import trio
 from kafkaproto.client.address_book import CONTROLLER
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.features import FeatureUpdate
-from kafkaproto.client.registrations import RegistrationReader, Registrations
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.registrations import Registrations, read_registrations
 from kafkaproto.client.views import Node, NodeApiVersions
 from kafkaproto.common.constants import UpgradeType
 from kafkaproto.common.uuids import random_uuid
@@ -52,14 +53,14 @@ class ForkProbe:
     A request is never retried, and is never sent to a later leader, since either would change its response's meaning.
     """
 
-    def __init__(self, reader: RegistrationReader, active: Node) -> None:
+    def __init__(self, reader: MetadataObserver, active: Node) -> None:
         self.reader = reader
         self.active = active
         self._log = Registrations()
 
     async def read_log(self) -> Registrations:
         """Read the log to its committed end, and return the registrations in it."""
-        self._log = await self.reader.catch_up(self._log)
+        self._log = await read_registrations(self.reader, self._log)
         return self._log
 
     async def read_versions(self) -> NodeApiVersions:
@@ -122,7 +123,7 @@ class ForkProbe:
 
 
 async def connect_to_controller(
-    reader: RegistrationReader, node: Node, other_client: RegistrationReader | None = None
+    reader: MetadataObserver, node: Node, other_client: MetadataObserver | None = None
 ) -> Connection:
     """Connect to one controller, with the credentials of ``other_client`` if it is given."""
     deadline = trio.current_time() + _CONNECT_TIMEOUT_S

@@ -8,8 +8,14 @@ from typing import cast
 
 import trio
 
-from kafkaproto.client.config_entities import ConfigEntitiesAdmin
 from kafkaproto.client.configs import ConfigChange
+from kafkaproto.client.quotas import alter_client_quotas, describe_client_quotas
+from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.scram_credentials import (
+    delete_scram_credential,
+    describe_scram_credentials,
+    set_scram_credential,
+)
 from kafkaproto.config.values import ConfigError, ConfigType, parse_value, text_of
 from kafkaproto.protocol.scram import ITERATIONS, MECHANISMS
 from kafkaproto.tools.kafka.config_arguments import CLIENTS, IPS, USERS
@@ -30,13 +36,13 @@ _DEFAULT_ITERATIONS = "-1"
 """The iteration count that selects the default, as if none were given."""
 
 
-async def describe_quotas(admin: ConfigEntitiesAdmin, entities: Mapping[str, str | None]) -> None:
+async def describe_quotas(router: RequestRouter, entities: Mapping[str, str | None]) -> None:
     """Print the quotas of the entities, and the SCRAM credentials if only users are selected.
 
     ``entities`` maps each entity type to a name, which is empty for the default entity and ``None`` for all entities.
     """
     types_with_any_name = [_WIRE_TYPES[entity_type] for entity_type, name in entities.items() if name is None]
-    quotas = await admin.describe_client_quotas(await _build_wire_entity(entities), any_name=types_with_any_name)
+    quotas = await describe_client_quotas(router, await _build_wire_entity(entities), any_name=types_with_any_name)
     lines = []
     for quota in quotas:
         values = ", ".join(f"{name}={text_of(value)}" for name, value in sorted(quota.values.items()))
@@ -46,7 +52,7 @@ async def describe_quotas(admin: ConfigEntitiesAdmin, entities: Mapping[str, str
 
     # The default user has no credentials.
     if list(entities) == [USERS] and entities[USERS] != "":
-        await _describe_credentials(admin, entities[USERS])
+        await _describe_credentials(router, entities[USERS])
 
 
 def _describe_entity(wire_entity: Mapping[str, str | None]) -> str:
@@ -62,15 +68,15 @@ def _describe_entity(wire_entity: Mapping[str, str | None]) -> str:
     return ", ".join(parts)
 
 
-async def _describe_credentials(admin: ConfigEntitiesAdmin, selected_user: str | None) -> None:
-    credentials_by_user = await admin.describe_scram_credentials(selected_user)
+async def _describe_credentials(router: RequestRouter, selected_user: str | None) -> None:
+    credentials_by_user = await describe_scram_credentials(router, selected_user)
     for user, credentials in credentials_by_user.items():
         values = ", ".join(f"{mechanism}=iterations={count}" for mechanism, count in credentials.items())
         print(f"SCRAM credential configs for user-principal '{user}' are {values}")
 
 
 async def alter_quotas(
-    admin: ConfigEntitiesAdmin, entities: Mapping[str, str | None], changes: Sequence[ConfigChange]
+    router: RequestRouter, entities: Mapping[str, str | None], changes: Sequence[ConfigChange]
 ) -> None:
     """Alter the quotas of an entity, or one SCRAM credential of a user.
 
@@ -92,7 +98,7 @@ async def alter_quotas(
     if user and any(change.name in MECHANISMS for change in changes):
         if len(changes) > 1:
             raise ToolError("a SCRAM credential must be the only change of a command")
-        await _alter_credential(admin, user, changes[0])
+        await _alter_credential(router, user, changes[0])
         return
 
     values = {change.name: _parse_quota_value(change) for change in changes}
@@ -101,24 +107,22 @@ async def alter_quotas(
     wire_entity = await _build_wire_entity(entities)
     deleted_names = {name for name, value in values.items() if value is None}
     if deleted_names:
-        await _check_quotas_exist(admin, wire_entity, deleted_names)
-    await admin.alter_client_quotas(wire_entity, values)
+        await _check_quotas_exist(router, wire_entity, deleted_names)
+    await alter_client_quotas(router, wire_entity, values)
 
 
-async def _check_quotas_exist(
-    admin: ConfigEntitiesAdmin, wire_entity: Mapping[str, str | None], names: set[str]
-) -> None:
+async def _check_quotas_exist(router: RequestRouter, wire_entity: Mapping[str, str | None], names: set[str]) -> None:
     missing_names = set(names)
-    for quota in await admin.describe_client_quotas(wire_entity):
+    for quota in await describe_client_quotas(router, wire_entity):
         missing_names.difference_update(quota.values)
     if missing_names:
         raise ToolError(f"can't delete quotas that are not set: {', '.join(sorted(missing_names))}")
 
 
-async def _alter_credential(admin: ConfigEntitiesAdmin, user: str, change: ConfigChange) -> None:
+async def _alter_credential(router: RequestRouter, user: str, change: ConfigChange) -> None:
     mechanism = change.name
     if change.value is None:
-        await admin.delete_scram_credential(user, mechanism)
+        await delete_scram_credential(router, user, mechanism)
         return
 
     match = _CREDENTIAL.fullmatch(change.value)
@@ -131,7 +135,7 @@ async def _alter_credential(admin: ConfigEntitiesAdmin, user: str, change: Confi
     iterations = ITERATIONS.start
     if match["iterations"] not in (None, _DEFAULT_ITERATIONS):
         iterations = int(match["iterations"])
-    await admin.set_scram_credential(user, mechanism, match["password"], iterations=iterations)
+    await set_scram_credential(router, user, mechanism, match["password"], iterations=iterations)
 
 
 def _parse_quota_value(change: ConfigChange) -> float | None:

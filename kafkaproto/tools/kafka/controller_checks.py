@@ -8,7 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-from kafkaproto.client.controller_status import FETCHING_REASON, ControllerStatusAdmin, reject_voter
+from kafkaproto.client.controller_status import (
+    FETCHING_REASON,
+    is_controller_among,
+    list_fetchers,
+    reject_voter,
+    sees_registration_remain,
+)
 from kafkaproto.client.errors import (
     TIMED_OUT,
     AdminError,
@@ -18,23 +24,25 @@ from kafkaproto.client.errors import (
     GuardError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.running_nodes import RunningNodesAdmin
+from kafkaproto.client.quorum import describe_metadata_quorum
+from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.running_nodes import has_broker_role, watch_node
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.runner import print_error
 
 _API = "DescribeQuorum"
 
 
-async def check_broker_unregistration(admin: RunningNodesAdmin, broker_id: int, tool: str) -> None:
+async def check_broker_unregistration(router: RequestRouter, broker_id: int, tool: str) -> None:
     """Check that the broker no longer fetches. Being unfenced shows nothing, since a session outlasts its process."""
     activity = None
     with skip_if_quorum_is_unreadable(tool, f"whether broker {broker_id} is running"):
-        activity = await admin.watch_node(broker_id)
+        activity = await watch_node(router, broker_id)
     if activity is None:
         return
 
     try:
-        is_running = await admin.has_broker_role(activity.after, broker_id)
+        is_running = await has_broker_role(router, activity.after, broker_id)
     except ClientError as error:
         print_error(tool, f"warning: cannot check whether the node that fetches as {broker_id} is a broker: {error}")
         return
@@ -46,18 +54,18 @@ async def check_broker_unregistration(admin: RunningNodesAdmin, broker_id: int, 
         )
 
 
-async def check_decommission(admin: ControllerStatusAdmin, controller_id: int, tool: str) -> None:
+async def check_decommission(router: RequestRouter, controller_id: int, tool: str) -> None:
     """Check that the controller is neither a voter nor running. A level that it cannot run could then be finalized."""
     fetchers = []
     with skip_if_quorum_is_unreadable(tool, f"whether controller {controller_id} is a voter or is running"):
-        quorum = await admin.describe_metadata_quorum()
+        quorum = await describe_metadata_quorum(router)
         reject_voter(quorum, controller_id)
-        fetchers = await admin.list_fetchers(quorum, controller_id)
+        fetchers = await list_fetchers(router, quorum, controller_id)
     if not fetchers:
         return
 
     try:
-        is_running = await admin.is_controller_among(fetchers)
+        is_running = await is_controller_among(router, fetchers)
     except ClientError as error:
         subject = f"whether the node that fetches as {controller_id} is only a broker"
         print_error(tool, f"warning: cannot check {subject}: {error}")
@@ -66,9 +74,9 @@ async def check_decommission(admin: ControllerStatusAdmin, controller_id: int, t
         raise GuardError(FETCHING_REASON)
 
 
-async def confirm_unregistration(admin: ControllerStatusAdmin, controller_id: int, confirmation: str) -> None:
+async def confirm_unregistration(router: RequestRouter, controller_id: int, confirmation: str) -> None:
     """Print the confirmation of a successful UnregisterController, unless the registration is seen to remain."""
-    if await admin.sees_registration_remain(controller_id):
+    if await sees_registration_remain(router, controller_id):
         print(
             f"Controller {controller_id} is still registered, although the cluster accepted the request: the "
             "registration was only marked as decommissioned, or the controller is running and has registered again."

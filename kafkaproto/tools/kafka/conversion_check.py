@@ -6,7 +6,9 @@ import argparse
 from typing import NamedTuple
 
 from kafkaproto.client.errors import GuardError
-from kafkaproto.client.voter_address_reader import ConversionReading, VoterAddressAdmin
+from kafkaproto.client.image_reader import ImageReader
+from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.voter_address_reader import ConversionReading, inspect_conversion
 from kafkaproto.protocol.releases import KRAFT_VERSION
 
 KEEP_VOTERS_ADVICE = "do not remove controller.quorum.voters: a static quorum can't elect a leader without it"
@@ -19,12 +21,14 @@ class ConversionDecision(NamedTuple):
     warnings: tuple[str, ...] = ()
 
 
-async def check_conversion(admin: VoterAddressAdmin, arguments: argparse.Namespace) -> ConversionDecision:
+async def check_conversion(
+    router: RequestRouter, images: ImageReader, arguments: argparse.Namespace
+) -> ConversionDecision:
     """Decide whether to raise kraft.version. Raises ``GuardError`` if the command names it and an address is wrong.
 
     ``--release-version`` is the usual way to finalize a static quorum too, so it goes on without the feature.
     """
-    reading = await admin.inspect_conversion()
+    reading = await inspect_conversion(router, images)
     if not reading.mismatches and not reading.failure:
         return ConversionDecision()
 

@@ -9,9 +9,9 @@ from collections.abc import Mapping
 import trio
 
 from kafkaproto.client.errors import AdminError, ClientError, OutcomeUnknownError
-from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
-from kafkaproto.client.min_isr_reader import MinIsrAdmin
-from kafkaproto.client.voter_address_reader import VoterAddressAdmin
+from kafkaproto.client.features import FeatureUpdate, describe_features, has_dynamic_quorum, update_features
+from kafkaproto.client.image_reader import ImageReader
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import UpgradeType
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, KRAFT_VERSION
@@ -25,27 +25,23 @@ _RECHECK_TIMEOUT_S = 10.0
 """The time allowed for reading the levels after a failure, when the cluster may be unreachable."""
 
 
-class UpdateAdmin(MinIsrAdmin, VoterAddressAdmin):
-    """The admin client with the readers that the checks of an update need."""
-
-
-async def update_features(admin: UpdateAdmin, arguments: argparse.Namespace, tool: str) -> int:
+async def run_update(router: RequestRouter, arguments: argparse.Namespace, tool: str) -> int:
     """Apply ``arguments.levels``, print a line per feature, and return the exit code."""
     levels: dict[str, int] = dict(sorted(arguments.levels.items()))
     try:
-        levels = await _select_safe_levels(admin, arguments, levels, tool)
+        levels = await _select_safe_levels(router, arguments, levels, tool)
     except ClientError as error:
         _print_results(arguments, levels, dict.fromkeys(levels, error), quorum_error=None)
         if isinstance(error, MinIsrError) and error.other_command is not None:
             print(f"To finalize only the other features, run: {error.other_command}", file=sys.stderr)
         return FAILURE
-    errors = await _send_updates(admin, arguments, levels, tool)
+    errors = await _send_updates(router, arguments, levels, tool)
 
     # A cluster may accept a kraft.version without making its quorum dynamic.
     quorum_error = None
     is_kraft_version_raised = levels.get(KRAFT_VERSION, 0) > 0 and KRAFT_VERSION not in errors
     if is_kraft_version_raised and not arguments.dry_run:
-        quorum_error = await _check_quorum_is_dynamic(admin, tool)
+        quorum_error = await _check_quorum_is_dynamic(router, tool)
     # --release-version always includes kraft.version, and is the normal way to upgrade a static quorum too.
     if quorum_error is not None and arguments.release_version is None:
         errors[KRAFT_VERSION] = quorum_error
@@ -55,34 +51,37 @@ async def update_features(admin: UpdateAdmin, arguments: argparse.Namespace, too
 
 
 async def _select_safe_levels(
-    admin: UpdateAdmin, arguments: argparse.Namespace, requested: Mapping[str, int], tool: str
+    router: RequestRouter, arguments: argparse.Namespace, requested: Mapping[str, int], tool: str
 ) -> dict[str, int]:
     """Return the levels to send, and print any warnings about them. Raises ``GuardError`` for a harmful update."""
     levels = dict(requested)
     if _select_upgrade_type(arguments) is not UpgradeType.UPGRADE:
         return levels
 
-    conversion = await check_conversion(admin, arguments) if levels.get(KRAFT_VERSION) else ConversionDecision()
+    images = ImageReader(router)
+    conversion = ConversionDecision()
+    if levels.get(KRAFT_VERSION):
+        conversion = await check_conversion(router, images, arguments)
     if conversion.is_left_out:
         del levels[KRAFT_VERSION]
     if levels.get(ELIGIBLE_LEADER_REPLICAS_VERSION):
-        await check_min_isr(admin, arguments, levels)
+        await check_min_isr(router, images, arguments, levels)
     for warning in conversion.warnings:
         print_error(tool, f"warning: {warning}")
     return levels
 
 
 async def _send_updates(
-    admin: FeaturesAdmin, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
+    router: RequestRouter, arguments: argparse.Namespace, levels: Mapping[str, int], tool: str
 ) -> dict[str, ClientError]:
     """Send the updates, and return the error of each feature that was not updated."""
     upgrade_type = _select_upgrade_type(arguments)
     levels_before = None
     try:
         if not arguments.dry_run:
-            levels_before = (await admin.describe_features()).finalized_features
+            levels_before = (await describe_features(router)).finalized_features
         updates = [FeatureUpdate(name, level, upgrade_type) for name, level in levels.items()]
-        results = await admin.update_features(updates, validate_only=arguments.dry_run)
+        results = await update_features(router, updates, validate_only=arguments.dry_run)
     except ClientError as request_error:
         errors = dict.fromkeys(levels, request_error)
     else:
@@ -91,7 +90,7 @@ async def _send_updates(
     # The failed request may still have changed some levels, unless it was a dry run or was never sent.
     if levels_before is None:
         return errors
-    changed_features = await _find_changed_features(admin, levels_before, levels)
+    changed_features = await _find_changed_features(router, levels_before, levels)
     if changed_features is None:
         print_error(tool, "warning: cannot read which levels changed; check with describe")
         return errors
@@ -108,15 +107,15 @@ def _select_upgrade_type(arguments: argparse.Namespace) -> UpgradeType:
 
 
 async def _find_changed_features(
-    admin: FeaturesAdmin, levels_before: Mapping[str, int], requested_levels: Mapping[str, int]
+    router: RequestRouter, levels_before: Mapping[str, int], requested_levels: Mapping[str, int]
 ) -> set[str] | None:
     """Return the features that have moved to their requested level, or ``None`` if the levels cannot be read."""
     with trio.move_on_after(_RECHECK_TIMEOUT_S):
         try:
-            levels_after = dict((await admin.describe_features()).finalized_features)
+            levels_after = dict((await describe_features(router)).finalized_features)
             # A broker's ApiVersions may lag behind the leader, so kraft.version is confirmed with the quorum.
             if requested_levels.get(KRAFT_VERSION) and not levels_after.get(KRAFT_VERSION):
-                is_dynamic = await admin.has_dynamic_quorum()
+                is_dynamic = await has_dynamic_quorum(router)
                 levels_after[KRAFT_VERSION] = 1 if is_dynamic else 0
         except ClientError:
             return None
@@ -128,10 +127,10 @@ async def _find_changed_features(
     return None
 
 
-async def _check_quorum_is_dynamic(admin: FeaturesAdmin, tool: str) -> ClientError | None:
+async def _check_quorum_is_dynamic(router: RequestRouter, tool: str) -> ClientError | None:
     """Return ``None`` if the quorum is verifiably dynamic. Otherwise print a warning, and return the reason."""
     try:
-        if await admin.has_dynamic_quorum():
+        if await has_dynamic_quorum(router):
             return None
     except ClientError as error:
         print_error(tool, f"warning: until the quorum is known to be dynamic, {KEEP_VOTERS_ADVICE}")

@@ -18,9 +18,9 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientError
-    from kafkaproto.client.running_nodes import RunningNodesAdmin
+    from kafkaproto.client.router import RequestRouter
 
-    _Command = Callable[[RunningNodesAdmin, argparse.Namespace], Awaitable[int]]
+    _Command = Callable[[RequestRouter, argparse.Namespace], Awaitable[int]]
 
 TOOL = "kafka-cluster"
 
@@ -89,13 +89,13 @@ def main(argv: Sequence[str] | None = None) -> int:
     command: _Command = arguments.command
 
     async def run() -> int:
-        from kafkaproto.client.running_nodes import RunningNodesAdmin
+        from kafkaproto.client.router import RequestRouter
 
         config = load_config(arguments, TOOL)
         if getattr(arguments, "include_fenced_brokers", False) and arguments.bootstrap_controller is not None:
             raise ToolError("--include-fenced-brokers requires --bootstrap-server: controllers are never fenced")
-        async with RunningNodesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
-            return await command(admin, arguments)
+        async with RequestRouter(**client_arguments(arguments, config, TOOL)) as router:
+            return await command(router, arguments)
 
     changes_cluster = command in (_unregister_broker, _unregister_controller, _decommission_controller)
     return run_tool(TOOL, run, changes_cluster=changes_cluster)
@@ -156,8 +156,10 @@ def build_parser() -> ToolParser:
     return parser
 
 
-async def _print_cluster_id(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
-    cluster = await admin.describe_cluster()
+async def _print_cluster_id(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.client.cluster import describe_cluster
+
+    cluster = await describe_cluster(router)
     if cluster.cluster_id is None:
         print("The cluster has no id.")
     else:
@@ -165,22 +167,24 @@ async def _print_cluster_id(admin: RunningNodesAdmin, arguments: argparse.Namesp
     return SUCCESS
 
 
-async def _unregister_broker(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+async def _unregister_broker(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.client.unregistration import unregister_broker
     from kafkaproto.tools.kafka.controller_checks import check_broker_unregistration
 
-    await check_broker_unregistration(admin, arguments.id, TOOL)
+    await check_broker_unregistration(router, arguments.id, TOOL)
     with _explain_missing_support("unregistering brokers"):
-        await admin.unregister_broker(arguments.id)
+        await unregister_broker(router, arguments.id)
     print(f"Broker {arguments.id} is no longer registered.")
     return SUCCESS
 
 
-async def _unregister_controller(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+async def _unregister_controller(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.client.unregistration import unregister_controller
     from kafkaproto.tools.kafka.controller_checks import confirm_unregistration
 
     with _explain_missing_support("unregistering controllers"):
-        await admin.unregister_controller(arguments.id)
-    await confirm_unregistration(admin, arguments.id, f"Controller {arguments.id} is no longer registered.")
+        await unregister_controller(router, arguments.id)
+    await confirm_unregistration(router, arguments.id, f"Controller {arguments.id} is no longer registered.")
     return SUCCESS
 
 
@@ -208,19 +212,22 @@ def _is_unsupported(error: ClientError) -> bool:
     return isinstance(error, UnsupportedByServerError) and not isinstance(error, WrongRoleError)
 
 
-async def _decommission_controller(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+async def _decommission_controller(router: RequestRouter, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
+    from kafkaproto.client.controller_status import require_unregister_api
+    from kafkaproto.client.unregistration import decommission_controller
     from kafkaproto.tools.kafka.cluster_text import format_decommission_result
     from kafkaproto.tools.kafka.controller_checks import check_decommission
 
     _check_decommission_options(arguments)
     try:
         if not arguments.reregister:
-            await admin.require_unregister_api()
-            await check_decommission(admin, arguments.id, TOOL)
+            await require_unregister_api(router)
+            await check_decommission(router, arguments.id, TOOL)
             if arguments.dry_run:
-                return await _finish_dry_run(admin, arguments.id)
-        result = await admin.decommission_controller(
+                return await _finish_dry_run(router, arguments.id)
+        result = await decommission_controller(
+            router,
             arguments.id,
             reregister=arguments.reregister,
             dry_run=arguments.dry_run,
@@ -244,9 +251,11 @@ async def _decommission_controller(admin: RunningNodesAdmin, arguments: argparse
     return SUCCESS
 
 
-async def _finish_dry_run(admin: RunningNodesAdmin, controller_id: int) -> int:
+async def _finish_dry_run(router: RequestRouter, controller_id: int) -> int:
     """Report a dry run without ``--reregister`` whose checks have passed. API key 94 has no way to only validate."""
-    if await admin.is_registered(controller_id) is False:
+    from kafkaproto.client.controller_status import is_registered
+
+    if await is_registered(router, controller_id) is False:
         name = "CONTROLLER_ID_NOT_REGISTERED"
         raise ToolError(f"controller {controller_id} would get {name} (136); {_ADVICE_BY_ERROR_NAME[name]}")
     print(f"DRY RUN: would send API key 94 for controller {controller_id}, which the cluster may still reject.")
@@ -285,28 +294,30 @@ def _describe_with_advice(error: ClientError) -> str:
     return f"{description}; {advice}"
 
 
-async def _list_endpoints(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+async def _list_endpoints(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.client.cluster import describe_cluster
     from kafkaproto.tools.kafka.cluster_text import endpoints_table
 
     with _explain_missing_support("listing its endpoints"):
-        cluster = await admin.describe_cluster(include_fenced_brokers=arguments.include_fenced_brokers)
+        cluster = await describe_cluster(router, include_fenced_brokers=arguments.include_fenced_brokers)
     for line in endpoints_table(cluster.nodes, controllers=arguments.bootstrap_controller is not None):
         print(line)
     return SUCCESS
 
 
-async def _print_api_versions(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+async def _print_api_versions(router: RequestRouter, arguments: argparse.Namespace) -> int:
     import trio
 
     from kafkaproto.client import ClientError, Node, NodeApiVersions
+    from kafkaproto.client.cluster import describe_cluster, read_api_versions
     from kafkaproto.tools.kafka.cluster_text import api_versions_lines
 
-    cluster = await admin.describe_cluster()
+    cluster = await describe_cluster(router)
     results: dict[int, NodeApiVersions | ClientError] = {}
 
     async def fetch_versions(node: Node) -> None:
         try:
-            results[node.id] = await admin.api_versions(node)
+            results[node.id] = await read_api_versions(router, node)
         except ClientError as error:
             results[node.id] = error
 

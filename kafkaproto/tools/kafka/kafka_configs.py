@@ -27,7 +27,8 @@ from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool, visible
 
 if TYPE_CHECKING:
-    from kafkaproto.client.configs import ConfigEntry, ConfigsAdmin, Resource
+    from kafkaproto.client.configs import ConfigEntry, Resource
+    from kafkaproto.client.router import RequestRouter
     from kafkaproto.common.constants import ConfigSource
 
 __all__ = ["build_parser", "entry_line", "main"]
@@ -42,25 +43,26 @@ def main(argv: Sequence[str] | None = None) -> int:
     entity_type, entity = next(iter(entities.items()))
 
     async def run() -> int:
-        from kafkaproto.client.config_entities import ConfigEntitiesAdmin
+        from kafkaproto.client.configs import alter_configs
+        from kafkaproto.client.router import RequestRouter
         from kafkaproto.tools.kafka.config_changes import config_changes
         from kafkaproto.tools.kafka.config_quotas import alter_quotas, describe_quotas
 
         changes = config_changes(arguments) if arguments.alter else []
         config = load_config(arguments, TOOL)
-        async with ConfigEntitiesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with RequestRouter(**client_arguments(arguments, config, TOOL)) as router:
             if arguments.describe:
                 if entity_type in WITHOUT_CONFIGS:
-                    await describe_quotas(admin, entities)
+                    await describe_quotas(router, entities)
                 else:
-                    await _describe_configs(admin, arguments, entity_type, entity)
+                    await _describe_configs(router, arguments, entity_type, entity)
                 return SUCCESS
 
             assert entity is not None  # --alter requires a name or the default
             if entity_type in WITHOUT_CONFIGS:
-                await alter_quotas(admin, entities, changes)
+                await alter_quotas(router, entities, changes)
             else:
-                await admin.alter_configs(_build_resource(entity_type, entity), changes)
+                await alter_configs(router, _build_resource(entity_type, entity), changes)
 
         subject = "config" if entity else "default config"
         print(f"Completed updating {subject} for {_describe_entity(entity_type, entity)}.")
@@ -91,14 +93,14 @@ def _describe_entity(entity_type: str, entity: str) -> str:
 
 
 async def _describe_configs(
-    admin: ConfigsAdmin, arguments: argparse.Namespace, entity_type: str, entity: str | None
+    router: RequestRouter, arguments: argparse.Namespace, entity_type: str, entity: str | None
 ) -> None:
     """Print the configs of one entity, or of all entities of the type if ``entity`` is ``None``."""
     if entity is None:
-        names = list(await _list_entities(admin, entity_type))
+        names = list(await _list_entities(router, entity_type))
         if entity_type == BROKERS:
             names.append("")  # the default for all brokers
-    elif await _may_exist(admin, arguments, entity_type, entity):
+    elif await _may_exist(router, arguments, entity_type, entity):
         names = [entity]
     elif arguments.all:
         raise ToolError(f"node {entity} is not listed, so its configs can't be read")
@@ -107,11 +109,13 @@ async def _describe_configs(
         return
 
     for name in names:
-        await _print_configs(admin, entity_type, name, show_all=arguments.all)
+        await _print_configs(router, entity_type, name, show_all=arguments.all)
 
 
-async def _print_configs(admin: ConfigsAdmin, entity_type: str, entity: str, *, show_all: bool) -> None:
+async def _print_configs(router: RequestRouter, entity_type: str, entity: str, *, show_all: bool) -> None:
     """Print a heading and the entity's dynamic configs, or with ``show_all`` all of its configs."""
+    from kafkaproto.client.configs import describe_configs
+
     if not entity:
         scope = "Default"
     elif show_all:
@@ -122,13 +126,15 @@ async def _print_configs(admin: ConfigsAdmin, entity_type: str, entity: str, *, 
 
     resource = _build_resource(entity_type, entity)
     dynamic_source = _get_dynamic_source(entity_type, entity)
-    for entry in await admin.describe_configs(resource):
+    for entry in await describe_configs(router, resource):
         if show_all or entry.source is dynamic_source:
             print(entry_line(resource, entry))
 
 
-async def _may_exist(admin: ConfigsAdmin, arguments: argparse.Namespace, entity_type: str, entity: str) -> bool:
+async def _may_exist(router: RequestRouter, arguments: argparse.Namespace, entity_type: str, entity: str) -> bool:
     """Return ``False`` only if the entity was looked up and the server does not list it."""
+    from kafkaproto.client.listings import list_groups
+
     if not entity:
         return True
     # ``--all`` skips the lookup, except for a node: Kafka's tool waits 60 s for an unlisted one.
@@ -136,19 +142,19 @@ async def _may_exist(admin: ConfigsAdmin, arguments: argparse.Namespace, entity_
         return True
 
     if entity_type == GROUPS and arguments.bootstrap_server is not None:
-        configured_groups = await _list_configured_groups(admin)
+        configured_groups = await _list_configured_groups(router)
         if configured_groups is None or entity in configured_groups:
             return True
-        return entity in await admin.list_groups()
-    return entity in await _list_entities(admin, entity_type)
+        return entity in await list_groups(router)
+    return entity in await _list_entities(router, entity_type)
 
 
-async def _list_entities(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
+async def _list_entities(router: RequestRouter, entity_type: str) -> Sequence[str]:
     """Return the names of the existing entities. Raises ``ToolError`` if the server has no API to list them."""
     from kafkaproto.client.errors import UnsupportedByServerError, WrongRoleError
 
     try:
-        return await _fetch_entity_names(admin, entity_type)
+        return await _fetch_entity_names(router, entity_type)
     except WrongRoleError:
         raise
     except UnsupportedByServerError as error:
@@ -158,31 +164,34 @@ async def _list_entities(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]
         ) from None
 
 
-async def _fetch_entity_names(admin: ConfigsAdmin, entity_type: str) -> Sequence[str]:
+async def _fetch_entity_names(router: RequestRouter, entity_type: str) -> Sequence[str]:
+    from kafkaproto.client.cluster import describe_cluster
+    from kafkaproto.client.listings import list_config_resources, list_groups, list_topics
     from kafkaproto.common.constants import ConfigResourceType
 
     if entity_type == TOPICS:
-        return await admin.list_topics()
+        return await list_topics(router)
     if entity_type in NODES:
-        cluster = await admin.describe_cluster()
+        cluster = await describe_cluster(router)
         return [str(node.id) for node in cluster.nodes]
     if entity_type == METRICS:
-        return await admin.list_config_resources(ConfigResourceType.CLIENT_METRICS)
+        return await list_config_resources(router, ConfigResourceType.CLIENT_METRICS)
 
     # A group exists if a broker coordinates it, or if it has configs.
-    coordinated_groups = await admin.list_groups()
-    configured_groups = await _list_configured_groups(admin) or ()
+    coordinated_groups = await list_groups(router)
+    configured_groups = await _list_configured_groups(router) or ()
     return sorted({*coordinated_groups, *configured_groups})
 
 
-async def _list_configured_groups(admin: ConfigsAdmin) -> Sequence[str] | None:
+async def _list_configured_groups(router: RequestRouter) -> Sequence[str] | None:
     """Return the groups that have configs, or ``None`` before Kafka 4.1 or without permission to list them."""
     from kafkaproto.client import AdminError, UnsupportedByServerError
+    from kafkaproto.client.listings import list_config_resources
     from kafkaproto.common.constants import ConfigResourceType
     from kafkaproto.protocol.error_codes import ErrorCode
 
     try:
-        return await admin.list_config_resources(ConfigResourceType.GROUP)
+        return await list_config_resources(router, ConfigResourceType.GROUP)
     except UnsupportedByServerError:
         return None
     except AdminError as error:

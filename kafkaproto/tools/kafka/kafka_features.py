@@ -18,9 +18,8 @@ from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool
 
 if TYPE_CHECKING:
-    from kafkaproto.client.features import FeaturesAdmin
+    from kafkaproto.client.router import RequestRouter
     from kafkaproto.client.views import NodeApiVersions
-    from kafkaproto.tools.kafka.feature_updates import UpdateAdmin
 
 TOOL = "kafka-features"
 
@@ -57,25 +56,18 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     if arguments.bootstrap_server is None and arguments.bootstrap_controller is None:
         parser.error("one of the arguments --bootstrap-server --bootstrap-controller is required")
-    command: Callable[[FeaturesAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
+    command: Callable[[RequestRouter, argparse.Namespace], Awaitable[int]] = arguments.command
 
     async def run() -> int:
-        from kafkaproto.client.features import FeaturesAdmin
-
-        admin_class = FeaturesAdmin
-        if command is not _describe:
-            # Only an update needs this client, which is slower to import.
-            from kafkaproto.tools.kafka.feature_updates import UpdateAdmin
-
-            admin_class = UpdateAdmin
+        from kafkaproto.client.router import RequestRouter
 
         # Invalid levels are reported before anything is read or sent.
         select_levels: Callable[[argparse.Namespace], dict[str, int]] | None = arguments.select_levels
         if select_levels is not None:
             arguments.levels = select_levels(arguments)
         config = load_config(arguments, TOOL)
-        async with admin_class(**client_arguments(arguments, config, TOOL)) as admin:
-            return await command(admin, arguments)
+        async with RequestRouter(**client_arguments(arguments, config, TOOL)) as router:
+            return await command(router, arguments)
 
     return run_tool(TOOL, run, changes_cluster=command is not _describe)
 
@@ -164,10 +156,12 @@ def _print_dependencies(arguments: argparse.Namespace) -> None:
         print(line)
 
 
-async def _describe(admin: FeaturesAdmin, arguments: argparse.Namespace) -> int:
+async def _describe(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.client.features import describe_features
+
     if arguments.node_id is not None and arguments.node_id < 0:
         raise ToolError(f"--node-id can't be negative: {arguments.node_id}")
-    for line in description_lines(await admin.describe_features(arguments.node_id)):
+    for line in description_lines(await describe_features(router, arguments.node_id)):
         print(line)
     return SUCCESS
 
@@ -249,10 +243,10 @@ def _check_not_empty(levels: dict[str, int], verb: str) -> None:
         raise ToolError(f"there is no feature to {verb}: give at least one")
 
 
-async def _update(admin: UpdateAdmin, arguments: argparse.Namespace) -> int:
-    from kafkaproto.tools.kafka.feature_updates import update_features
+async def _update(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.tools.kafka.feature_updates import run_update
 
-    return await update_features(admin, arguments, TOOL)
+    return await run_update(router, arguments, TOOL)
 
 
 if __name__ == "__main__":

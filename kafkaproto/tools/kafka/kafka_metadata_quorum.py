@@ -19,8 +19,7 @@ from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_c
 
 if TYPE_CHECKING:
     from kafkaproto.client import ClientConfig, ClientError
-    from kafkaproto.client.quorum import QuorumAdmin
-    from kafkaproto.client.running_nodes import RunningNodesAdmin
+    from kafkaproto.client.router import RequestRouter
 
 TOOL = "kafka-metadata-quorum"
 
@@ -45,19 +44,20 @@ def main(argv: Sequence[str] | None = None) -> int:
     """Run the tool, and return its exit code. Raises ``SystemExit`` for usage errors and for help."""
     parser = build_parser()
     arguments = parser.parse_args(argv)
-    command: Callable[[RunningNodesAdmin, argparse.Namespace], Awaitable[int]] = arguments.command
+    command: Callable[[RequestRouter, argparse.Namespace], Awaitable[int]] = arguments.command
     check_arguments: Callable[[argparse.Namespace], None] = arguments.check_arguments
 
     async def run() -> int:
-        from kafkaproto.client.running_nodes import RunningNodesAdmin
+        from kafkaproto.client.cluster import describe_cluster
+        from kafkaproto.client.router import RequestRouter
 
         check_arguments(arguments)
         config = _load_client_config(arguments)
-        async with RunningNodesAdmin(**client_arguments(arguments, config, TOOL)) as admin:
+        async with RequestRouter(**client_arguments(arguments, config, TOOL)) as router:
             if getattr(arguments, "dry_run", False) and arguments.expect_cluster_id is not None:
                 # A dry run sends no change, but must fail on a cluster that the real run would reject.
-                await admin.describe_cluster()
-            return await command(admin, arguments)
+                await describe_cluster(router)
+            return await command(router, arguments)
 
     return run_tool(TOOL, run, changes_cluster=command is not _describe)
 
@@ -132,17 +132,19 @@ def _check_describe_arguments(arguments: argparse.Namespace) -> None:
         raise ToolError("--human-readable requires --replication")
 
 
-async def _describe(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
+async def _describe(router: RequestRouter, arguments: argparse.Namespace) -> int:
     import time
 
+    from kafkaproto.client.cluster import describe_cluster
+    from kafkaproto.client.quorum import describe_metadata_quorum
     from kafkaproto.tools.kafka.quorum_text import replication_lines, status_lines
 
     if arguments.status:
-        cluster = await admin.describe_cluster()
-        quorum = await admin.describe_metadata_quorum()
+        cluster = await describe_cluster(router)
+        quorum = await describe_metadata_quorum(router)
         lines = status_lines(cluster.cluster_id, quorum)
     else:
-        quorum = await admin.describe_metadata_quorum()
+        quorum = await describe_metadata_quorum(router)
         now_ms = int(time.time() * 1000) if arguments.human_readable else None
         lines = replication_lines(quorum, now_ms)
 
@@ -156,7 +158,8 @@ def _check_add_arguments(arguments: argparse.Namespace) -> None:
         raise ToolError("add-controller needs the new controller's own properties file: --command-config FILE")
 
 
-async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> int:
+async def _add_controller(router: RequestRouter, arguments: argparse.Namespace) -> int:
+    from kafkaproto.client.quorum import add_raft_voter
     from kafkaproto.common.uuids import uuid_to_text
     from kafkaproto.tools.kafka.controller_properties import NewController
 
@@ -168,7 +171,7 @@ async def _add_controller(admin: QuorumAdmin, arguments: argparse.Namespace) -> 
         print(f"DRY RUN of adding {description}")
         return SUCCESS
 
-    await admin.add_raft_voter(controller.node_id, controller.directory_id, controller.endpoints)
+    await add_raft_voter(router, controller.node_id, controller.directory_id, controller.endpoints)
     print(f"Added {description}")
     return SUCCESS
 
@@ -185,8 +188,9 @@ def _parse_remove_arguments(arguments: argparse.Namespace) -> None:
         raise ToolError(f"--controller-directory-id: {error}") from None
 
 
-async def _remove_controller(admin: RunningNodesAdmin, arguments: argparse.Namespace) -> int:
+async def _remove_controller(router: RequestRouter, arguments: argparse.Namespace) -> int:
     from kafkaproto.client import ClientError
+    from kafkaproto.client.quorum import remove_raft_voter
     from kafkaproto.common.uuids import uuid_to_text
     from kafkaproto.tools.kafka.voter_checks import check_voter_removal
 
@@ -194,7 +198,7 @@ async def _remove_controller(admin: RunningNodesAdmin, arguments: argparse.Names
     description = f"KRaft controller {controller_id} with directory id {uuid_to_text(arguments.directory_id)}"
     try:
         await check_voter_removal(
-            admin, controller_id, arguments.directory_id, TOOL, accepts_lists=arguments.accept_bootstrap_servers
+            router, controller_id, arguments.directory_id, TOOL, accepts_lists=arguments.accept_bootstrap_servers
         )
     except ClientError as error:
         raise ToolError(f"controller {controller_id} is not removed from the voters: {error}") from None
@@ -205,11 +209,11 @@ async def _remove_controller(admin: RunningNodesAdmin, arguments: argparse.Names
         return SUCCESS
 
     try:
-        await admin.remove_raft_voter(controller_id, arguments.directory_id)
+        await remove_raft_voter(router, controller_id, arguments.directory_id)
     except ClientError as error:
         if not arguments.unregister:
             raise
-        advice = await _advise_after_failed_removal(admin, controller_id, error)
+        advice = await _advise_after_failed_removal(router, controller_id, error)
         raise ToolError(
             f"controller {controller_id} {_describe_outcome(error)} removed from the voters, and was not unregistered: "
             f"{_format_reason(error)}{advice}"
@@ -217,23 +221,24 @@ async def _remove_controller(admin: RunningNodesAdmin, arguments: argparse.Names
     print(f"Removed {description}")
 
     if arguments.unregister:
-        await _unregister_removed_controller(admin, controller_id)
+        await _unregister_removed_controller(router, controller_id)
     return SUCCESS
 
 
-async def _unregister_removed_controller(admin: RunningNodesAdmin, controller_id: int) -> None:
+async def _unregister_removed_controller(router: RequestRouter, controller_id: int) -> None:
     from kafkaproto.client import ClientError
+    from kafkaproto.client.unregistration import unregister_controller
     from kafkaproto.tools.kafka.controller_checks import confirm_unregistration
 
     try:
-        await admin.unregister_controller(controller_id)
+        await unregister_controller(router, controller_id)
     except ClientError as error:
         raise ToolError(
             f"controller {controller_id} is removed from the voters and stays so, "
             f"but {_describe_outcome(error)} unregistered: "
             f"{_format_reason(error)}{_format_unregister_hint(controller_id)}"
         ) from None
-    await confirm_unregistration(admin, controller_id, f"Unregistered KRaft controller {controller_id}")
+    await confirm_unregistration(router, controller_id, f"Unregistered KRaft controller {controller_id}")
 
 
 def _describe_outcome(error: ClientError) -> str:
@@ -245,12 +250,13 @@ def _format_reason(error: ClientError) -> str:
     return str(error).rstrip(". ")
 
 
-async def _advise_after_failed_removal(admin: QuorumAdmin, controller_id: int, error: ClientError) -> str:
+async def _advise_after_failed_removal(router: RequestRouter, controller_id: int, error: ClientError) -> str:
     """Return the sentences to append to the error of a failed removal, or an empty string if there is no advice.
 
     Unregistering is safe only for an id that is not a voter, so the advice depends on the current voters.
     """
     from kafkaproto.client import AdminError, ClientError
+    from kafkaproto.client.quorum import describe_metadata_quorum
     from kafkaproto.common.uuids import uuid_to_text
     from kafkaproto.protocol.error_codes import ErrorCode
 
@@ -261,7 +267,7 @@ async def _advise_after_failed_removal(admin: QuorumAdmin, controller_id: int, e
 
     hint = _format_unregister_hint(controller_id)
     try:
-        quorum = await admin.describe_metadata_quorum()
+        quorum = await describe_metadata_quorum(router)
     except ClientError:
         return f". Make sure that it is not a voter{hint}"
 

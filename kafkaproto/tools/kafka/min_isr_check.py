@@ -7,7 +7,10 @@ import shlex
 from collections.abc import Mapping
 
 from kafkaproto.client.errors import GuardError
-from kafkaproto.client.min_isr_reader import MinIsrAdmin, MinIsrReading
+from kafkaproto.client.features import describe_features
+from kafkaproto.client.image_reader import ImageReader
+from kafkaproto.client.min_isr_reader import MinIsrReading, find_min_isr_fall
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS
 from kafkaproto.kraft.controller_rules.min_isr import UNKNOWN, MinIsrChange
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION
@@ -26,17 +29,19 @@ class MinIsrError(GuardError):
         self.other_command = other_command
 
 
-async def check_min_isr(admin: MinIsrAdmin, arguments: argparse.Namespace, levels: Mapping[str, int]) -> None:
+async def check_min_isr(
+    router: RequestRouter, images: ImageReader, arguments: argparse.Namespace, levels: Mapping[str, int]
+) -> None:
     """Raise `MinIsrError` unless enabling the feature is known to lower no topic's value.
 
     ``levels`` are those that the request would have.
     """
-    features = await admin.describe_features()
+    features = await describe_features(router)
     is_enabled = features.finalized_features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
     # The cluster itself rejects a feature that one of its nodes lacks.
     if is_enabled or ELIGIBLE_LEADER_REPLICAS_VERSION not in features.supported_features:
         return
-    reading = await admin.find_min_isr_fall()
+    reading = await find_min_isr_fall(router, images)
     if reading is None:
         return
 

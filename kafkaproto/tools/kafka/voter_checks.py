@@ -9,12 +9,15 @@ import uuid
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import partial
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.errors import GuardError
 from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo, Replica
-from kafkaproto.client.running_nodes import NodeSurvey, RunningNodesAdmin
+from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.running_nodes import NodeSurvey, survey_nodes, watch_node
 from kafkaproto.common.constants import AUTO_JOIN, PROCESS_ROLES, QUORUM_BOOTSTRAP_SERVERS, STATIC_VOTERS
 from kafkaproto.config import node_listeners
 from kafkaproto.config.values import ConfigError
@@ -58,19 +61,19 @@ class _Removal:
 
 
 async def check_voter_removal(
-    admin: RunningNodesAdmin, voter_id: int, directory_id: uuid.UUID, tool: str, *, accepts_lists: bool
+    router: RequestRouter, voter_id: int, directory_id: uuid.UUID, tool: str, *, accepts_lists: bool
 ) -> None:
     """Check that the quorum keeps its leader, that the voter stays out, and that the other nodes can do without it."""
     with skip_if_quorum_is_unreadable(tool, f"what the removal of voter {voter_id} would cost"):
-        quorum = await admin.describe_metadata_quorum()
+        quorum = await describe_metadata_quorum(router)
         is_voter = any(voter.replica_id == voter_id and voter.directory_id == directory_id for voter in quorum.voters)
         if not is_voter or not quorum.is_dynamic or len(quorum.voters) == 1:
             # The leader rejects such a removal, and says why.
             return
 
-        removal = await _inspect(admin, voter_id, reads_lists=not accepts_lists)
+        removal = await _inspect(router, voter_id, reads_lists=not accepts_lists)
         # A node that does not respond delays the inspection, so the majority is watched last.
-        await _check_majority(admin, voter_id)
+        await _check_majority(router, voter_id)
         # The remedy for auto-join stops the voter, after which the lists would cause only a warning.
         if not accepts_lists:
             _check_lists(removal, tool)
@@ -78,12 +81,12 @@ async def check_voter_removal(
             _check_auto_join(removal, tool)
 
 
-async def _inspect(admin: RunningNodesAdmin, voter_id: int, *, reads_lists: bool) -> _Removal:
-    sighting = await admin.watch_node(voter_id)
+async def _inspect(router: RequestRouter, voter_id: int, *, reads_lists: bool) -> _Removal:
+    sighting = await watch_node(router, voter_id)
     # The voter of a replaced disk does not run, although its node does.
     is_running = sighting is not None and voter_id in _list_fetching(sighting, sighting.after.voters)
 
-    activity = await watch_fetches(await admin.describe_metadata_quorum(), admin.describe_metadata_quorum)
+    activity = await watch_fetches(await describe_metadata_quorum(router), partial(describe_metadata_quorum, router))
     quorum = activity.after
     fetching_ids = [node_id for node_id in _list_fetching(activity, quorum.voters) if node_id != voter_id]
     observer_ids = _list_fetching(activity, quorum.observers)
@@ -92,7 +95,7 @@ async def _inspect(admin: RunningNodesAdmin, voter_id: int, *, reads_lists: bool
     if reads_lists and (observer_ids or is_running):
         # A list may name a voter by the address that it binds, which only the voter's configs have.
         asked_ids.update(observer_ids, fetching_ids)
-    survey = await admin.survey_nodes(quorum, asked_ids, _CONFIG_NAMES) if asked_ids else NodeSurvey()
+    survey = await survey_nodes(router, quorum, asked_ids, _CONFIG_NAMES) if asked_ids else NodeSurvey()
     return _Removal(voter_id, is_running, quorum, fetching_ids, observer_ids, survey)
 
 
@@ -100,7 +103,7 @@ def _list_fetching(activity: FetchActivity, replicas: Sequence[Replica]) -> list
     return sorted({replica.replica_id for replica in replicas if activity.find_fetching([replica], replica.replica_id)})
 
 
-async def _check_majority(admin: RunningNodesAdmin, voter_id: int) -> None:
+async def _check_majority(router: RequestRouter, voter_id: int) -> None:
     """Check that a majority of the other voters is live. A leader counts by the new voter set at once."""
 
     def list_remaining(activity: FetchActivity) -> list[int]:
@@ -112,11 +115,11 @@ async def _check_majority(admin: RunningNodesAdmin, voter_id: int) -> None:
     def keeps_majority(activity: FetchActivity) -> bool:
         return len(list_live(activity)) >= count_majority(list_remaining(activity))
 
-    quorum = await admin.describe_metadata_quorum()
-    activity = await watch_fetches(quorum, admin.describe_metadata_quorum, until=keeps_majority)
+    quorum = await describe_metadata_quorum(router)
+    activity = await watch_fetches(quorum, partial(describe_metadata_quorum, router), until=keeps_majority)
     if activity.after.leader_epoch != quorum.leader_epoch and not keeps_majority(activity):
         # The election may have used up the time in which the voters could have fetched.
-        activity = await watch_fetches(activity.after, admin.describe_metadata_quorum, until=keeps_majority)
+        activity = await watch_fetches(activity.after, partial(describe_metadata_quorum, router), until=keeps_majority)
     if keeps_majority(activity):
         return
 

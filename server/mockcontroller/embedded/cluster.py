@@ -21,7 +21,7 @@ from mockcontroller.embedded.node import (
     list_records,
     list_registrations,
 )
-from mockcontroller.embedded.portal import call_directly, open_portal
+from mockcontroller.embedded.portal import call_directly
 from mockcontroller.embedded.request_history import ReceivedRequests
 from mockcontroller.node.cluster import create_cluster
 from mockcontroller.options.table import name_keywords
@@ -30,6 +30,7 @@ if TYPE_CHECKING:
     from kafkaproto.messages import RegisterControllerRecord
     from kafkaproto.messages.base import Message
     from kafkaproto.protocol.addresses import Address
+    from kafkaproto.trio_bridge import TrioBridge
     from mockcontroller.embedded.portal import Portal
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.node.plan import Plan
@@ -229,10 +230,9 @@ class MockCluster(Nodes[MockController], _SyncBrokerControl):
 
     _node_type = MockController
 
-    def __init__(self, plan: Plan, token: trio.lowlevel.TrioToken, nursery: trio.Nursery) -> None:
-        super().__init__(plan, open_portal(token))
-        self._token = token
-        self._nursery = nursery
+    def __init__(self, plan: Plan, bridge: TrioBridge) -> None:
+        super().__init__(plan, bridge.call)
+        self._bridge = bridge
 
     def elect(self, node_id: int) -> None:
         """Make that node the leader. See `AsyncMockCluster.elect`."""
@@ -265,8 +265,8 @@ class MockCluster(Nodes[MockController], _SyncBrokerControl):
 
         async def fork() -> MockCluster:
             plan = await self._cluster.fork(new_cluster_id=new_cluster_id)
-            forked = MockCluster(plan, self._token, self._nursery)
-            await forked.start_in(self._nursery)
+            forked = MockCluster(plan, self._bridge)
+            await forked.start_in(self._bridge.nursery)
             return forked
 
         return self._run_task(fork)

@@ -35,6 +35,7 @@ import trio
 
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import require_trio, unwrap_exception_group
+from kafkaproto.trio_bridge import TrioBridge
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.embedded.portal import run_in_thread
 from mockcontroller.node.plan import STORED, Plan
@@ -261,9 +262,9 @@ async def _start(nursery: trio.Nursery, plan: Plan) -> AsyncMockCluster:
 
 @contextmanager
 def _run_cluster_in_thread(plan: Plan) -> Iterator[MockCluster]:
-    async def start_in(nursery: trio.Nursery, token: trio.lowlevel.TrioToken) -> MockCluster:
-        cluster = MockCluster(plan, token, nursery)
-        await cluster.start_in(nursery)
+    async def start_in(bridge: TrioBridge) -> MockCluster:
+        cluster = MockCluster(plan, bridge)
+        await cluster.start_in(bridge.nursery)
         return cluster
 
     with run_in_thread(start_in) as cluster:

@@ -14,9 +14,10 @@ import trio
 
 from kafkaproto.client import Address, AdminError, ClientConfig, Connection, UnsupportedByServerError
 from kafkaproto.client.address_book import CONTROLLER
-from kafkaproto.client.cluster import ClusterAdmin
+from kafkaproto.client.cluster import find_active_controller
 from kafkaproto.client.connect import Connector, open_stream
 from kafkaproto.client.discovery import Discovery
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL
@@ -123,14 +124,14 @@ class ActiveController:
 
     async def _find_active_address(self) -> Address | None:
         """Return the verified address of the active controller, or ``None`` if the controllers don't name it."""
-        async with ClusterAdmin(
+        async with RequestRouter(
             bootstrap_controllers=[str(controller) for controller in self._controllers],
             config=self._config,
             connect=self._connect,
             on_retry=lambda error: self.report_failure(str(error)),
-        ) as admin:
+        ) as router:
             try:
-                active = await admin.find_active_controller()
+                active = await find_active_controller(router)
             except AdminError as error:
                 # Without DescribeCluster the broker cannot learn the cluster id, so it must already have one.
                 if error.code not in _DESCRIBE_UNAVAILABLE_CODES or self.cluster_id is None:
@@ -138,8 +139,8 @@ class ActiveController:
                 return None
 
         # A heartbeat has no cluster id, so every later search must stay in this cluster.
-        self._config = replace(self._config, expect_cluster_id=admin.known_cluster_id)
-        self.cluster_id = self.cluster_id or admin.known_cluster_id
+        self._config = replace(self._config, expect_cluster_id=router.known_cluster_id)
+        self.cluster_id = self.cluster_id or router.known_cluster_id
         return active.address
 
     async def _open(self, active_address: Address | None) -> BrokerConnection:

@@ -23,7 +23,7 @@ through_brokers = pytest.mark.parametrize("connect", ["servers"], indirect=True)
 
 @pytest.fixture(autouse=True)
 def skip_waits(monkeypatch):
-    monkeypatch.setattr("kafkaproto.client.cluster._PUBLISH_DELAYS_S", (0, 0))
+    monkeypatch.setattr("kafkaproto.client.verification._PUBLISH_DELAYS_S", (0, 0))
     monkeypatch.setattr("kafkaproto.client.observer._WAIT_MS", 0)
 
 

@@ -11,6 +11,7 @@ from kafkaproto.client import Address, NodeUnreachableError, NotReadyError
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.errors import WrongNodeError
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import DescribeQuorumResponse, UnregisterControllerResponse
 from kafkaproto.protocol.api_keys import ApiKey
@@ -60,7 +61,7 @@ async def test_secured_client_never_tries_registered_controllers(cluster):
 async def test_registered_controllers_are_not_tried_once_the_voters_are_known(cluster):
     cluster.voters = [voter for voter in cluster.voters if voter.replica_id == LEADER_ID]
     observer = cluster.make_client(LEADER, client_class=MetadataObserver)
-    await observer.describe_metadata_quorum()
+    await describe_metadata_quorum(observer.router)
     await stop_leader_and_disconnect(cluster, observer.discovery)
 
     await assert_unreachable(observer.discovery)

@@ -16,7 +16,8 @@ from kafkaproto.client import (
     NotReadyError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.controller_lookup import ControllerLookup
+from kafkaproto.client.controller_lookup import make_observer
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.constants import STATIC_VOTERS
 from kafkaproto.messages import DescribeQuorumResponse
 from kafkaproto.protocol.api_keys import ApiKey
@@ -27,8 +28,8 @@ NO_LEADER = -1
 
 
 async def look_up_observer(cluster, **options):
-    lookup = cluster.make_client(BROKER_ADDRESS, client_class=ControllerLookup)
-    return await lookup.make_observer(**options)
+    lookup = cluster.make_client(BROKER_ADDRESS, client_class=RequestRouter)
+    return await make_observer(lookup, **options)
 
 
 async def test_observer_starts_at_the_leader(cluster):
@@ -39,13 +40,13 @@ async def test_observer_starts_at_the_leader(cluster):
 
 async def test_observer_expects_the_cluster_id_of_the_broker(cluster):
     observer = await look_up_observer(cluster)
-    assert observer.known_cluster_id == CLUSTER_ID
+    assert observer.router.known_cluster_id == CLUSTER_ID
 
 
 async def test_controller_given_as_a_broker_is_rejected(cluster):
-    lookup = ControllerLookup(bootstrap_servers=LEADER, connect=cluster.connect)
+    lookup = RequestRouter(bootstrap_servers=LEADER, connect=cluster.connect)
     with pytest.raises(UnsupportedByServerError, match="it is a controller"):
-        await lookup.make_observer()
+        await make_observer(lookup)
 
 
 async def test_arguments_replace_the_retry_settings_of_the_lookup(cluster, autojump_clock):

@@ -144,13 +144,15 @@ def test_guard_rejects_and_nothing_is_written(target, options, reason, assume_st
 
 @pytest.mark.parametrize("behaviour", ["vanilla", "patched"])
 def test_target_that_registers_again_is_a_failure(monkeypatch, behaviour):
-    read_back = decommission.Decommissioner._read_back
+    read_back = decommission._read_back
 
-    async def register_first(self, target, state):
-        await self.request(ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse)
-        return await read_back(self, target, state)
+    async def register_first(observer, target, state):
+        await observer.router.request(
+            ControllerRegistrationRequest(controller_id=target), ControllerRegistrationResponse
+        )
+        return await read_back(observer, target, state)
 
-    monkeypatch.setattr(decommission.Decommissioner, "_read_back", register_first)
+    monkeypatch.setattr(decommission, "_read_back", register_first)
     with running(**VANILLA_OPTIONS | {"behaviour": behaviour}) as mock:
         code, out, err = reregister(mock)
     assert code == 1

@@ -115,4 +115,4 @@ async def test_change_is_not_sent_to_an_unverified_leader(cluster):
     cluster.script(FOLLOWER, ApiKey.FETCH, redirect)
     observer = cluster.make_client(FOLLOWER, client_class=MetadataObserver)
     with pytest.raises(ClusterIdError, match="may belong to another cluster"):
-        await observer.request(UnregisterBrokerRequest(), UnregisterBrokerResponse)
+        await observer.router.request(UnregisterBrokerRequest(), UnregisterBrokerResponse)

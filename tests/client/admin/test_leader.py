@@ -5,10 +5,13 @@ FORWARD is a port-forward: no node advertises it, and ``add_node`` decides which
 The positional arguments of ``make_client`` are the bootstrap addresses.
 """
 
+from functools import partial
+
 import pytest
 
-from kafkaproto.client import AdminClient, ClusterIdError, ConfigError, Node
-from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client import ClusterIdError, ConfigError, Node
+from kafkaproto.client.cluster import find_active_controller
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.support.client.scripted import CLUSTER_ID, SILENCE
 from tests.support.client.scripted_cluster import (
@@ -29,12 +32,13 @@ async def find_leader_address(admin):
     return leader.address
 
 
-@pytest.mark.parametrize("client_class", [AdminClient, MetadataObserver])
-async def test_controller_with_id_zero_can_lead(cluster, client_class):
+@pytest.mark.parametrize("by_fetch", [False, True])
+async def test_controller_with_id_zero_can_lead(cluster, by_fetch):
     cluster.leader_id = 0
     cluster.controllers[0] = FORWARD
     cluster.add_node(0, FORWARD)
-    leader = await cluster.make_client(FOLLOWER, client_class=client_class).find_active_controller()
+    router = cluster.make_client(FOLLOWER, client_class=partial(RequestRouter, finds_leader_by_fetch=by_fetch))
+    leader = await find_active_controller(router)
     assert leader == Node(id=0, host=FORWARD.host, port=FORWARD.port)
 
 

@@ -4,9 +4,10 @@ from uuid import UUID
 
 import pytest
 
-from kafkaproto.client import ClientError
-from kafkaproto.client.registrations import RegistrationReader, Registrations
-from kafkaproto.client.topic_log import TopicLogReader
+from kafkaproto.client import ClientError, registrations
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.registrations import Registrations
+from kafkaproto.client.topic_log import read_topic_states
 from kafkaproto.client.topic_states import TopicState
 from kafkaproto.messages import (
     BrokerRegistrationChangeRecord,
@@ -42,12 +43,14 @@ def write_truncated_record(cluster, record_class):
 
 
 async def read_registrations(cluster):
-    return await cluster.make_client(LEADER, client_class=RegistrationReader).catch_up(Registrations())
+    return await registrations.read_registrations(
+        cluster.make_client(LEADER, client_class=MetadataObserver), Registrations()
+    )
 
 
 async def read_topics(cluster, offset):
     """Return the topics that existed before ``offset``, and those that have existed since, each by name."""
-    return await cluster.make_client(LEADER, client_class=TopicLogReader).read_topics([TOPIC.name], offset)
+    return await read_topic_states(cluster.make_client(LEADER, client_class=MetadataObserver), [TOPIC.name], offset)
 
 
 @pytest.mark.parametrize(

@@ -4,6 +4,7 @@ import pytest
 
 from kafkaproto.client import AdminError, ErrorCode, ProtocolError, UnsupportedByServerError
 from kafkaproto.client.observer import Fetched, MetadataObserver, SnapshotGoneError
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import RUNNING_MS
 from kafkaproto.client.raft_fetch import confirm_cluster_id
 from kafkaproto.messages import DescribeQuorumResponse, FetchResponse, FetchSnapshotResponse, fetch_response
@@ -86,18 +87,18 @@ async def test_cluster_id_check_raises_a_retriable_error(cluster):
 async def test_quorum_without_a_partition_is_invalid(cluster, observer):
     cluster.script(LEADER, ApiKey.DESCRIBE_QUORUM, DescribeQuorumResponse())
     with pytest.raises(ProtocolError, match="0 partitions instead of 1"):
-        await observer.describe_metadata_quorum()
+        await describe_metadata_quorum(observer.router)
 
 
 async def test_quorum_lists_the_address_of_the_leader_first(cluster, observer):
     cluster.leader_id = THIRD_ID
-    quorum = await observer.describe_metadata_quorum()
+    quorum = await describe_metadata_quorum(observer.router)
     assert quorum.listeners()["CONTROLLER"][0] == THIRD
 
 
 @pytest.mark.parametrize(("age_ms", "is_fetching"), [(RUNNING_MS - 1, True), (RUNNING_MS, False), (NOW_MS, False)])
 async def test_node_counts_as_fetching_only_after_a_recent_fetch(cluster, observer, age_ms, is_fetching):
     cluster.observers = [ReplicaState(replica_id=BROKER_ID, last_fetch_timestamp=NOW_MS - age_ms)]
-    quorum = await observer.describe_metadata_quorum()
+    quorum = await describe_metadata_quorum(observer.router)
     assert quorum.find_fetch_age_ms(BROKER_ID) == age_ms
     assert quorum.is_fetching(BROKER_ID) is is_fetching

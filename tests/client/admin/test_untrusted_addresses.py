@@ -16,6 +16,7 @@ from kafkaproto.client import (
     blocking,
 )
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.messages import (
     DescribeClusterResponse,
     FetchResponse,
@@ -146,6 +147,6 @@ async def test_unverified_leader_is_read_but_not_changed():
     """At metadata.version 3.6, controllers reject DescribeCluster, so the client cannot learn the cluster id."""
     with running_cluster(nodes="1=4.4,2=4.4", metadata_version="3.6") as mock:
         async with MetadataObserver(mock.node(2).bootstrap) as observer:
-            assert (await observer.describe_metadata_quorum()).leader_id == 1
+            assert (await describe_metadata_quorum(observer.router)).leader_id == 1
             with pytest.raises(ClusterIdError, match="no cluster id could be learned"):
-                await observer.request(UnregisterBrokerRequest(broker_id=5), UnregisterBrokerResponse)
+                await observer.router.request(UnregisterBrokerRequest(broker_id=5), UnregisterBrokerResponse)

@@ -14,7 +14,8 @@ import pytest
 import trio
 
 from kafkaproto.client.blocking import AdminClient
-from kafkaproto.client.registrations import RegistrationReader, Registrations
+from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.registrations import Registrations, read_registrations
 from kafkaproto.tools.kafka import kafka_features
 from mockcontroller.real_kafka.process import wait_until
 from tests.support.commands.in_process import run
@@ -38,9 +39,9 @@ def reregister(node, controller_id):
     return subprocess.run([*command, *arguments], capture_output=True, text=True, timeout=120, check=False)
 
 
-async def read_registrations(node):
-    async with RegistrationReader(node.bootstrap) as reader:
-        registrations = (await reader.catch_up(Registrations())).controllers
+async def read_controllers(node):
+    async with MetadataObserver(node.bootstrap) as reader:
+        registrations = (await read_registrations(reader, Registrations())).controllers
     # A snapshot may list the features in another order than the log did.
     for registration in registrations.values():
         registration.features.sort(key=lambda feature: feature.name)
@@ -48,12 +49,12 @@ async def read_registrations(node):
 
 
 def assert_rejected(node, controller_id, reason):
-    before = trio.run(read_registrations, node)
+    before = trio.run(read_controllers, node)
     result = reregister(node, controller_id)
     assert result.returncode == 1
     assert "no longer counts" not in result.stdout
     assert reason in result.stderr
-    assert trio.run(read_registrations, node) == before
+    assert trio.run(read_controllers, node) == before
 
 
 def try_upgrade_to_3_7_iv4(leader):
@@ -104,14 +105,14 @@ def pause(observer, *, leader):
 
 def restart_with_static_voters(leader, voters):
     """Restart the leader with these nodes in controller.quorum.voters, and wait until it has registered again."""
-    first_registration = trio.run(read_registrations, leader)[leader.node_id]
+    first_registration = trio.run(read_controllers, leader)[leader.node_id]
     leader.kill()
     voter_list = ",".join(f"{voter.node_id}@{voter.bootstrap}" for voter in voters)
     with (leader.folder / "server.properties").open("a") as file:
         file.write(f"controller.quorum.voters={voter_list}\n")
     leader.restart()
     wait_until(
-        lambda: trio.run(read_registrations, leader)[leader.node_id] != first_registration,
+        lambda: trio.run(read_controllers, leader)[leader.node_id] != first_registration,
         "the leader's new registration",
     )
 

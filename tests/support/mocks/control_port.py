@@ -9,8 +9,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any, NamedTuple
 
-import trio
-
 from kafkaproto.protocol.addresses import Address
 from mockcontroller.control.service import ControlService
 from mockcontroller.embedded.portal import run_in_thread
@@ -60,9 +58,9 @@ def _parse_body(data: bytes) -> Any:
 def control_port(token: str | None = None, **options) -> Iterator[ControlPortClient]:
     """Run a control port on a free local port, and yield its client. ``options`` go to `ControlService`."""
 
-    async def start(nursery: trio.Nursery, _: trio.lowlevel.TrioToken) -> ControlPortClient:
+    async def start(bridge) -> ControlPortClient:
         control = ControlService(Address("127.0.0.1", 0), token, **options)
-        await control.start_in(nursery)
+        await control.start_in(bridge.nursery)
         return ControlPortClient(str(control.ready_facts["control"]))
 
     with run_in_thread(start) as port:

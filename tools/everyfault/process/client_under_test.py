@@ -19,6 +19,7 @@ from everyfault.process.placeholders import select_run_placeholders
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import is_asyncio_running
 from kafkaproto.common.uuids import uuid_to_text
+from kafkaproto.trio_bridge import TrioBridge
 from mockcontroller.embedded.cluster import AsyncMockCluster, MockCluster
 from mockcontroller.options.table import suggest_name
 
@@ -149,7 +150,7 @@ class Function:
         """Create an async handle for a trio function, and a blocking one for any other."""
         if self._in_trio:
             return AsyncMockCluster(plan)
-        return MockCluster(plan, trio.lowlevel.current_trio_token(), nursery)
+        return MockCluster(plan, TrioBridge(nursery))
 
     async def run(self, cluster: AnyCluster, seconds: float, *, keeps_stdout: bool = False) -> ClientResult:
         """Call the function. After a timeout its thread is abandoned."""

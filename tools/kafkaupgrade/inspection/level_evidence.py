@@ -14,7 +14,8 @@ from dataclasses import replace
 import trio
 
 from kafkaproto.client.errors import AdminError, ClientError
-from kafkaproto.client.features import FeaturesAdmin, FeatureUpdate
+from kafkaproto.client.features import FeatureUpdate, update_features
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import CONTROLLER_REGISTRATION_LEVEL
 from kafkaproto.protocol.releases import METADATA_VERSION
@@ -26,7 +27,7 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.inputs import Inputs
 
 
-async def request_dry_run(client: FeaturesAdmin, inputs: Inputs, facts: ClusterFacts) -> DryRun | Unknown | None:
+async def request_dry_run(client: RequestRouter, inputs: Inputs, facts: ClusterFacts) -> DryRun | Unknown | None:
     """Send a validate-only update to the target level. Returns ``None`` unless that level is known to be higher.
 
     The update has only metadata.version, because even a dry run can raise kraft.version. The client never uses
@@ -41,7 +42,7 @@ async def request_dry_run(client: FeaturesAdmin, inputs: Inputs, facts: ClusterF
     update = FeatureUpdate(METADATA_VERSION, level)
     with trio.move_on_after(inputs.leader_wait_s):
         try:
-            errors = await client.update_features([update], validate_only=True)
+            errors = await update_features(client, [update], validate_only=True)
         except ClientError as error:
             return _interpret_dry_run(level, error)
         return _interpret_dry_run(level, errors[METADATA_VERSION])

@@ -11,9 +11,12 @@ import trio
 
 from kafkaproto.client import ClientConfig, fetch_activity
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.cluster import describe_cluster
+from kafkaproto.client.controller_lookup import make_observer
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, ClusterIdError, DeadlineError, NotReadyError
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.common.command_options import CONNECT_TO
 from kafkaproto.common.event_loops import require_trio
 from kafkaproto.kraft.log_reading.replay import pause_gc
@@ -35,7 +38,7 @@ from kafkaupgrade.inspection.log_follower import UnreadableLogError
 from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.log_inspection import LogInspection
 from kafkaupgrade.inspection.observations import LEADER_CHANGE
-from kafkaupgrade.inspection.partial_client import PartialClient, is_transient
+from kafkaupgrade.inspection.partial_client import is_transient
 from kafkaupgrade.inspection.partial_inspection import PartialInspection
 from kafkaupgrade.inspection.probing import explain_failure
 from kafkaupgrade.inspection.timestamps import TimestampSurvey, needs_timestamps
@@ -123,7 +126,7 @@ class ClusterInspector:
         config = inputs.for_controllers if inputs.bootstrap_servers is None else inputs.for_brokers
         self._client_retries = _RetryLimit(inputs, config, inputs.leader_wait_s)
         self._observer_retries = _RetryLimit(inputs, inputs.for_controllers, inputs.leader_wait_s)
-        self._client = PartialClient(
+        self._client = RequestRouter(
             bootstrap_controllers=inputs.bootstrap_controllers,
             bootstrap_servers=inputs.bootstrap_servers,
             config=config,
@@ -134,7 +137,7 @@ class ClusterInspector:
         self._bootstrap_survey = BootstrapSurvey(inputs)
         self._observers: dict[tuple[Address, ...], MetadataObserver] = {}
         """The readers of the log, by their initial addresses. Through a broker, the first is that of the leader."""
-        self._broker_client: PartialClient | None = None
+        self._broker_client: RequestRouter | None = None
         """A client of the brokers that an unreadable log names."""
         self._timestamps: FutureTimestamps | None = None
         """The result of the only survey, since each one makes the brokers read their disks."""
@@ -214,7 +217,7 @@ class ClusterInspector:
             retries.reset(inputs.leader_wait_s)
             return await LogInspection(observer, broker_discovery=None, state=self._state).run()
         except UnreadableLogError as error:
-            return await self._inspect_registered_brokers(error, observer.known_cluster_id)
+            return await self._inspect_registered_brokers(error, observer.router.known_cluster_id)
         except ClientError as error:
             is_denied = isinstance(error, AdminError) and error.code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED
             if not is_denied and not is_transient(error):
@@ -236,7 +239,7 @@ class ClusterInspector:
             self._broker_client = self._make_broker_client(unreadable.image, cluster_id)
         if self._broker_client is not None:
             try:
-                await self._broker_client.describe_cluster()
+                await describe_cluster(self._broker_client)
                 client = self._broker_client
             except ClientError as error:
                 reason = Unknown(f"{reason.reason}, and {explain_failure(BROKER, error).reason}")
@@ -247,14 +250,14 @@ class ClusterInspector:
             raise NotReadyError(client.discovery.book.seeds[0], "the controllers have stopped responding")
         return facts
 
-    def _make_broker_client(self, image: Image, cluster_id: str) -> PartialClient | None:
+    def _make_broker_client(self, image: Image, cluster_id: str) -> RequestRouter | None:
         inputs = self._inputs
         # Another process may have the address of a fenced broker by now.
         endpoints = [broker.endpoints for broker in image.brokers.values() if not broker.fenced]
         addresses = choose_registered_addresses(endpoints, inputs.for_brokers)
         if not addresses:
             return None
-        client = PartialClient(
+        client = RequestRouter(
             bootstrap_servers=addresses,
             config=replace(inputs.for_brokers, expect_cluster_id=cluster_id),
             connect=inputs.connect,
@@ -266,7 +269,7 @@ class ClusterInspector:
     async def _inspect_through_brokers(self) -> ClusterFacts:
         """Read the log from the controllers that a broker names, and fall back to asking only the brokers."""
         # This raises if no broker responds, in which case there is nothing to fall back to.
-        await self._client.describe_cluster()
+        await describe_cluster(self._client)
         result = await self._try_log_inspection()
         if isinstance(result, ClusterFacts):
             return result
@@ -280,15 +283,15 @@ class ClusterInspector:
 
     async def _find_controllers(self) -> MetadataObserver:
         """Ask a broker for the controllers. Raises ``TooSlowError`` if no leader describes the quorum in time."""
-        make_observer = partial(self._client.make_observer, self._inputs.for_controllers, self._observer_retries)
+        ask_broker = partial(make_observer, self._client, self._inputs.for_controllers, self._observer_retries)
         book = self._client.discovery.book
         with trio.fail_after(self._inputs.leader_wait_s):
             # A broker holds DescribeQuorum while it reaches no leader, and it may be the only one that is cut off.
             if len(book.seeds) > 1:
                 with trio.move_on_after(_FIRST_BROKER_WAIT_S):
-                    return await make_observer()
+                    return await ask_broker()
                 book.demote(book.seeds[0])
-            return await make_observer()
+            return await ask_broker()
 
     async def _try_log_inspection(self) -> ClusterFacts | _LogUnavailable:
         """Find the controllers through a broker and read their log, or return why that failed."""

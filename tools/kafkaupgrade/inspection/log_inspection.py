@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.discovery import Discovery
@@ -11,6 +12,7 @@ from kafkaproto.client.errors import ClusterIdError
 from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.node_probe import parse_voters
 from kafkaproto.client.observer import MetadataObserver
+from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.remote_log import describe_quorum_if_permitted, find_leader_address
 from kafkaproto.common.command_options import EXPECT_CLUSTER_ID
@@ -72,7 +74,7 @@ class LogInspection:
         controller_responses, broker_responses = await self._probe_nodes(log.image, quorum)
         directories = await self._state.directory_reader.ask(self._get_broker_discovery(), broker_responses)
         if quorum is not None:
-            await watch_fetches(quorum, observer.describe_metadata_quorum)
+            await watch_fetches(quorum, partial(describe_metadata_quorum, observer.router))
 
         # All that may have taken a while, and the ISRs and the fetches must be current.
         log = await follower.catch_up(observer)
@@ -80,7 +82,7 @@ class LogInspection:
         voter_ids = log.announced_voters
         has_leader_changed = observer.leader_id != first_leader_id
         if quorum is not None:
-            activity = FetchActivity(before=quorum, after=await observer.describe_metadata_quorum())
+            activity = FetchActivity(before=quorum, after=await describe_metadata_quorum(observer.router))
             voter_ids = tuple(voter.replica_id for voter in activity.after.voters)
             has_leader_changed = activity.after.leader_epoch != quorum.leader_epoch
 
@@ -179,7 +181,7 @@ class LogInspection:
             return self._broker_discovery
         if self._inputs.for_brokers is self._inputs.for_controllers:
             return self._observer.discovery
-        return self._state.get_broker_discovery(self._observer.known_cluster_id)
+        return self._state.get_broker_discovery(self._observer.router.known_cluster_id)
 
     def _list_broker_candidates(self, image: Image, quorum: QuorumInfo) -> dict[int, list[Address]]:
         """Return the addresses to try for each broker that is to be probed."""
@@ -245,8 +247,8 @@ class LogInspection:
 
     def _add_cluster_identity(self, facts: ClusterFacts) -> ClusterFacts:
         """Add the cluster id, and a gap for the nodes that could not be verified to belong to the cluster."""
-        if self._observer.known_cluster_id is not None:
-            facts = replace(facts, cluster_id=self._observer.known_cluster_id)
+        if self._observer.router.known_cluster_id is not None:
+            facts = replace(facts, cluster_id=self._observer.router.known_cluster_id)
         if not self._unverified_addresses:
             return facts
 

@@ -8,16 +8,19 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from contextlib import aclosing
 from dataclasses import replace
+from functools import partial
 from typing import NamedTuple
 
 import trio
 
 from kafkaproto.client.address_book import BROKER, CONTROLLER
+from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError
 from kafkaproto.client.fetch_activity import FetchActivity, watch_fetches
 from kafkaproto.client.node_probe import parse_voters
 from kafkaproto.client.quorum_info import QuorumInfo
+from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.views import Node, NodeApiVersions
 from kafkaproto.kraft.metadata.quorum import Voter
 from kafkaproto.protocol.addresses import Address
@@ -43,7 +46,7 @@ from kafkaupgrade.inspection.observations import (
     convert_static,
     list_unidentified_observers,
 )
-from kafkaupgrade.inspection.partial_client import PartialClient, is_transient
+from kafkaupgrade.inspection.partial_client import describe_quorum_anywhere, is_transient
 from kafkaupgrade.inspection.patch_detection import add_patch_state
 from kafkaupgrade.inspection.probing import explain_failure
 from kafkaupgrade.inspection.unread_registrations import (
@@ -79,7 +82,7 @@ class PartialInspection:
 
     def __init__(
         self,
-        client: PartialClient,
+        client: RequestRouter,
         state: InspectionState,
         no_log_reason: Unknown,
         controllers: Discovery | None = None,
@@ -134,7 +137,7 @@ class PartialInspection:
         # Without a leader, a broker holds the request until it times out.
         with trio.move_on_after(self._inputs.leader_wait_s):
             try:
-                return _QuorumLookup(await self._client.describe_quorum_anywhere())
+                return _QuorumLookup(await describe_quorum_anywhere(self._client))
             except ClientError as error:
                 return self._interpret_quorum_error(error)
         timeout = Unknown(f"no leader described the quorum within {self._inputs.leader_wait_s:g} s")
@@ -169,7 +172,7 @@ class PartialInspection:
         if isinstance(description, Unknown):
             return description
         try:
-            return await watch_fetches(description, self._client.describe_quorum_anywhere)
+            return await watch_fetches(description, partial(describe_quorum_anywhere, self._client))
         except ClientError as error:
             return explain_failure(self._bootstrap_role, error)
 
@@ -286,9 +289,9 @@ class PartialInspection:
     async def _list_brokers(self) -> Collection[Node]:
         """List the brokers, including the fenced ones if the cluster supports that."""
         try:
-            cluster = await self._client.describe_cluster(include_fenced_brokers=True)
+            cluster = await describe_cluster(self._client, include_fenced_brokers=True)
         except UnsupportedByServerError:
-            cluster = await self._client.describe_cluster()
+            cluster = await describe_cluster(self._client)
         return cluster.nodes
 
     async def _add_partitions(self, facts: ClusterFacts, broker_responses: Responses) -> ClusterFacts:
