@@ -109,7 +109,7 @@ async def delete_acls(
 async def _read_acls(router: RequestRouter, selector: _Selector, deadline: float) -> Sequence[AclBinding]:
     connection = await router.connect_for_writing(deadline)
     request = _build_filter(DescribeAclsRequest, selector)
-    response = await connection.request(request, DescribeAclsResponse, deadline)
+    response = await connection.read(request, DescribeAclsResponse, deadline)
     check("DescribeAcls", response.error_code, response.error_message, connection)
 
     acls = [_convert_acl(resource, entry) for resource in response.resources for entry in resource.acls]

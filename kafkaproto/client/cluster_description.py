@@ -67,7 +67,7 @@ async def read_description(
         raise UnsupportedByServerError(connection.address, "DescribeCluster", "it can't list fenced brokers")
 
     request = DescribeClusterRequest(endpoint_type=endpoint_type, include_fenced_brokers=include_fenced_brokers)
-    response = await connection.request(request, DescribeClusterResponse, deadline)
+    response = await connection.read(request, DescribeClusterResponse, deadline)
     try:
         check("DescribeCluster", response.error_code, response.error_message, connection)
     except AdminError as error:
@@ -99,7 +99,7 @@ async def try_description(connection: Connection, deadline: float) -> ClusterDes
 
 async def _read_metadata(connection: Connection, deadline: float) -> ClusterDescription:
     request = MetadataRequest(topics=[], allow_auto_topic_creation=False)
-    response = await connection.request(request, MetadataResponse, deadline)
+    response = await connection.read(request, MetadataResponse, deadline)
     check("Metadata", response.error_code, message=None, connection=connection)
     nodes = (Node(broker.node_id, broker.host, broker.port, broker.rack) for broker in response.brokers)
     return ClusterDescription(response.cluster_id, response.controller_id, _sort_by_id(nodes))

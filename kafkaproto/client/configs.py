@@ -163,7 +163,7 @@ async def describe_configs(router: RequestRouter, resource: Resource | str) -> S
             resource_type=resource.type, resource_name=resource.name, configuration_keys=None
         )
         request = DescribeConfigsRequest(resources=[wire_resource], include_synonyms=True)
-        response = await connection.request(request, DescribeConfigsResponse, deadline)
+        response = await connection.read(request, DescribeConfigsResponse, deadline)
 
         for result in response.results:
             if (result.resource_type, result.resource_name) == (resource.type, resource.name):

@@ -1,21 +1,20 @@
-"""A connection to one node: version negotiation (KIP-511), authentication, and one request at a time.
+"""A connection to one node: version negotiation (KIP-511), authentication, and the exchange of messages.
+
+A node handles a connection's requests in order, so a read is sent without waiting for earlier responses. Any other
+request waits until the connection is idle, and has it to itself. A lost connection therefore leaves the outcome of at
+most one change unknown. `kafkaproto.client.pipeline` explains what a cancellation or a failure does.
 
 Shortly before a SASL session expires, the next request is preceded by reauthentication (KIP-368). If it is too early
-for another, the connection closes instead. A response's length is checked first, and memory is allocated only for bytes
-that have arrived.
+for another, the connection closes instead.
 
 After a response with a throttle time, nothing is sent for that long (KIP-219). The node has muted the connection, and
 would execute a waiting request later, even after its call has failed.
-
-An error, timeout or cancellation during an exchange closes the connection, since the next bytes might belong to an
-earlier response. The caller reconnects and retries.
 """
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Awaitable, Callable
-from contextlib import asynccontextmanager, suppress
-from functools import partial
+from collections.abc import Awaitable, Callable
+from contextlib import suppress
 from typing import TypeVar, cast
 
 import trio
@@ -33,7 +32,7 @@ from kafkaproto.client.errors import (
     ThrottledError,
     UnsupportedByServerError,
 )
-from kafkaproto.client.tls import raise_refusal
+from kafkaproto.client.pipeline import CORRELATION_BYTES, LENGTH_BYTES, Pipeline
 from kafkaproto.client.version_choice import sort_by_preference
 from kafkaproto.client.views import NodeApiVersions
 from kafkaproto.client.write_journal import record_request
@@ -53,20 +52,11 @@ T = TypeVar("T")
 
 SOFTWARE_NAME = "kafkaproto"
 
-_LENGTH_BYTES = 4
-_CORRELATION_BYTES = 4
 _ERROR_CODE_BYTES = 2
-_RECEIVE_BYTES = 65_536
 _CORRELATION_ID_LIMIT = 2**31
-
 
 _SOFTWARE_FIELDS_FIRST_VERSION = 3
 """Earlier versions of ApiVersions don't carry the name and version of the client software."""
-
-# The first bytes that other protocols send, at the position where Kafka has the response length.
-_OTHER_PROTOCOLS = ((b"HTTP", "HTTP"), (b"SSH-", "SSH"))
-_TLS_PREFIXES = (b"\x15\x03", b"\x16\x03")
-"""The record type, alert or handshake, followed by the major version of TLS."""
 
 _REAUTHENTICATION_FRACTION = 0.85
 """The fraction of the session lifetime after which Kafka's clients reauthenticate at the earliest."""
@@ -75,8 +65,8 @@ _REAUTHENTICATION_FRACTION = 0.85
 class Connection:
     """A connection to one Kafka node, which owns ``stream``.
 
-    Call ``handshake`` first, then ``request``. Concurrent requests are serialized. A ``deadline`` is a time on trio's
-    clock by which the whole response must have arrived; ``request.timeout.ms`` applies too.
+    Call ``handshake`` first, then ``request`` or ``read``. Tasks may share a connection. A ``deadline`` is a time on
+    trio's clock by which the whole response must have arrived; ``request.timeout.ms`` applies too.
     """
 
     def __init__(
@@ -87,21 +77,24 @@ class Connection:
         schema_set: SchemaSet | None = None,
     ) -> None:
         self.address = address
-        self.closed = False
-        self._stream = stream
         self._config = config or ClientConfig()
         self._schema_set = schema_set or SchemaSet.bundled()
         self._versions: NodeApiVersions | None = None
-        self._next_correlation_id = 0
-        self._lock = trio.Lock()
-        # On trio's clock. Authentication is never due without credentials, and due immediately with them.
-        self._reauthenticate_at = float("inf") if self._config.login is None else float("-inf")
+        self._handshake_version = ApiVersionsRequest.schema().stable_versions.highest
+        self._preferred_versions: dict[type[Message], int] = {}
+        self._pipeline = Pipeline(stream, address, self._config)
+        # On trio's clock. Reauthentication is never due before the first authentication.
+        self._reauthenticate_at = float("inf")
         self._may_reauthenticate_at = float("-inf")
-        self._throttled_until = float("-inf")
         self._throttle_time_ms = 0
         self._is_retired = False
         self.has_answered = False
         """Whether the node has responded to a request after the handshake."""
+
+    @property
+    def closed(self) -> bool:
+        """Whether the connection is closed."""
+        return self._pipeline.closed
 
     @property
     def versions(self) -> NodeApiVersions:
@@ -112,41 +105,48 @@ class Connection:
     @property
     def is_throttled(self) -> bool:
         """Whether the connection is open, and its next request must wait for a throttle time."""
-        return not self.closed and trio.current_time() < self._throttled_until
+        return not self.closed and trio.current_time() < self._pipeline.throttled_until
 
     async def handshake(self, deadline: float = float("inf")) -> NodeApiVersions:
-        """Negotiate API versions, and authenticate if needed.
+        """Negotiate API versions, and authenticate if needed. A later call reads the versions and features again.
 
         Raises ``AdminError``, ``AuthenticationError``, ``ConnectionLostError``, ``ProtocolError``,
         ``ThrottledError``, or ``UnsupportedByServerError`` if there is no common version of ApiVersions.
         """
-        async with self._take_turn(deadline):
-            self._versions = await self._negotiate_versions(deadline)
-            await self._authenticate(deadline)
-            return self._versions
+        if self._versions is not None:
+            request = _build_api_versions(self._handshake_version)
+            response = await self._call(request, self._handshake_version, ApiVersionsResponse, deadline, is_read=True)
+            return await self._record_versions(response)
 
-    async def _negotiate_versions(self, deadline: float) -> NodeApiVersions:
+        await self._take_turn(deadline, must_be_idle=True)
+        try:
+            versions = await self._record_versions(await self._negotiate_versions(deadline))
+            await self._authenticate(deadline, is_repeat=False)
+        finally:
+            self._pipeline.end_turn()
+        return versions
+
+    async def _negotiate_versions(self, deadline: float) -> ApiVersionsResponse:
         """Send ApiVersions in the highest stable version, and again in a lower version if the node rejects that."""
-        version = ApiVersionsRequest.schema().stable_versions.highest
-        response = await self._send_api_versions(version, deadline)
-        if response.error_code == ErrorCode.UNSUPPORTED_VERSION:
-            fallback_version = _choose_fallback_version(response, version)
-            if fallback_version is None:
-                await self.aclose()
-                raise UnsupportedByServerError(self.address, "ApiVersions", "no version in common")
-            response = await self._send_api_versions(fallback_version, deadline)
+        version = self._handshake_version
+        response = await self._exchange(_build_api_versions(version), version, ApiVersionsResponse, deadline)
+        if response.error_code != ErrorCode.UNSUPPORTED_VERSION:
+            return response
 
+        fallback = _choose_fallback_version(response, version)
+        if fallback is None:
+            await self.aclose()
+            raise UnsupportedByServerError(self.address, "ApiVersions", "no version in common")
+        self._handshake_version = fallback
+        return await self._exchange(_build_api_versions(fallback), fallback, ApiVersionsResponse, deadline)
+
+    async def _record_versions(self, response: ApiVersionsResponse) -> NodeApiVersions:
         if response.error_code:
             await self.aclose()
             raise AdminError("ApiVersions", response.error_code, server_message=None, address=self.address)
-        return NodeApiVersions.of(response)
-
-    async def _send_api_versions(self, version: int, deadline: float) -> ApiVersionsResponse:
-        request = ApiVersionsRequest(client_software_name="", client_software_version="")
-        if version >= _SOFTWARE_FIELDS_FIRST_VERSION:
-            request.client_software_name = SOFTWARE_NAME
-            request.client_software_version = _read_software_version()
-        return cast("ApiVersionsResponse", await self._exchange(request, version, deadline))
+        self._versions = NodeApiVersions.of(response)
+        self._preferred_versions.clear()
+        return self._versions
 
     def version_of(self, request: type[Message]) -> int:
         """Return the highest version of the request that both sides support.
@@ -154,7 +154,9 @@ class Connection:
         An unstable version is returned only if it is the only common one. Raises ``UnsupportedByServerError`` if there
         is no common version.
         """
-        return sort_by_preference(request, self.list_common_versions(request))[0]
+        if request not in self._preferred_versions:
+            self._preferred_versions[request] = sort_by_preference(request, self.list_common_versions(request))[0]
+        return self._preferred_versions[request]
 
     def list_common_versions(self, request: type[Message]) -> range:
         """Return the versions of the request that both sides support.
@@ -180,7 +182,7 @@ class Connection:
     async def request(
         self, message: Message, answer: type[R], deadline: float = float("inf"), *, version: int | None = None
     ) -> R:
-        """Send a request, and return its response as an instance of the class ``answer``.
+        """Send a request once the connection is idle, and return its response as an instance of the class ``answer``.
 
         Without ``version``, the request is sent in the version that ``version_of`` returns.
 
@@ -194,11 +196,19 @@ class Connection:
         else:
             self.require_version(type(message), version)
 
-        async with self._take_turn(deadline):
-            await self._authenticate(deadline)
-            response = await self._exchange(message, version, deadline, answer)
+        response = await self._call(message, version, answer, deadline, is_read=False)
         self.has_answered = True
-        return cast("R", response)
+        return response
+
+    async def read(self, message: Message, answer: type[R], deadline: float = float("inf")) -> R:
+        """Send a request that changes nothing, without waiting for earlier responses.
+
+        It raises the errors of ``request``. If the connection closes because of another request, it raises
+        ``ConnectionClosedError`` even if this request has been sent, since a read is safe to repeat.
+        """
+        response = await self._call(message, self.version_of(type(message)), answer, deadline, is_read=True)
+        self.has_answered = True
+        return response
 
     def require_version(self, request: type[Message], version: int) -> None:
         """Raise ``UnsupportedByServerError`` unless both sides support this version of the request."""
@@ -209,47 +219,65 @@ class Connection:
 
     async def aclose(self) -> None:
         """Close the connection without waiting for the peer. Closing it again has no effect."""
-        self.closed = True
-        await trio.aclose_forcefully(self._stream)
+        await self._pipeline.aclose()
 
     async def retire(self) -> None:
         """Close the connection as soon as no request is in flight, so that no response is lost."""
         self._is_retired = True
-        if not self._lock.locked():
+        if self._pipeline.is_idle:
             await self.aclose()
 
     async def close_if_stale(self) -> None:
         """Close an idle connection that the peer has closed, so that no request is lost on it."""
-        # A TLS stream wraps the socket's stream.
-        transport = getattr(self._stream, "transport_stream", self._stream)
-        is_idle = not self.closed and not self._lock.locked()
-        # Kafka sends nothing without a request, so a readable idle socket has reached its end.
-        if is_idle and isinstance(transport, trio.SocketStream) and transport.socket.is_readable():
-            await self.aclose()
+        await self._pipeline.close_if_stale()
 
-    @asynccontextmanager
-    async def _take_turn(self, deadline: float) -> AsyncIterator[None]:
-        """Hold the lock, once the connection is not throttled."""
+    async def _call(self, message: Message, version: int, answer: type[R], deadline: float, *, is_read: bool) -> R:
+        """Send a message in its turn, and return its response."""
+        try:
+            await self._take_turn(deadline, must_be_idle=not is_read)
+            try:
+                if not is_read:
+                    return await self._exchange(message, version, answer, deadline)
+                index = await self._send(message, version, deadline)
+            finally:
+                self._pipeline.end_turn()
+            return await self._receive(index, message, version, answer, deadline)
+        finally:
+            if self._is_retired:
+                await self.retire()
+
+    async def _take_turn(self, deadline: float, *, must_be_idle: bool) -> None:
+        """Take the turn to send, once the connection is not throttled and its session is valid."""
+        pipeline = self._pipeline
         while True:
-            async with self._lock:
+            await pipeline.take_turn()
+            try:
+                if must_be_idle or self._is_retired or trio.current_time() >= self._reauthenticate_at:
+                    await pipeline.wait_for_responses()
+                    if self._is_retired:
+                        await self.aclose()
+                    if not self.is_throttled and trio.current_time() >= self._reauthenticate_at:
+                        await self._authenticate(deadline, is_repeat=True)
                 if not self.is_throttled:
-                    try:
-                        yield
-                    finally:
-                        if self._is_retired:
-                            await self.aclose()
                     return
-            # The lock is free meanwhile, since another task may have an earlier deadline.
-            await trio.sleep_until(min(self._throttled_until, deadline))
+            except BaseException:
+                pipeline.end_turn()
+                raise
+            # The turn is free meanwhile, since another task may have an earlier deadline.
+            pipeline.end_turn()
+            await trio.sleep_until(min(pipeline.throttled_until, deadline))
             if trio.current_time() >= deadline:
-                seconds = self._throttle_time_ms / 1000
-                reason = f"this client exceeds a quota, and its throttle time of {seconds:g} s is not over"
-                raise ThrottledError(self.address, reason)
+                raise self._build_throttled_error()
             await self.close_if_stale()
 
-    async def _authenticate(self, deadline: float) -> None:
-        """Authenticate, unless the session is still valid."""
-        if self._config.login is None or trio.current_time() < self._reauthenticate_at:
+    def _build_throttled_error(self) -> ThrottledError:
+        seconds = self._throttle_time_ms / 1000
+        reason = f"this client exceeds a quota, and its throttle time of {seconds:g} s is not over"
+        return ThrottledError(self.address, reason)
+
+    async def _authenticate(self, deadline: float, *, is_repeat: bool) -> None:
+        """Authenticate, if the client has credentials. The caller holds the turn of an idle connection."""
+        if self._config.login is None:
             return
         if trio.current_time() < self._may_reauthenticate_at:
             # The caller's request has not been sent, and a new connection may authenticate at once.
@@ -257,103 +285,77 @@ class Connection:
             raise ConnectionClosedError(self.address)
         from kafkaproto.client.sasl_handshake import authenticate
 
-        is_reauthentication = self._reauthenticate_at > float("-inf")
-        send = partial(self._send_sasl_request, deadline=deadline)
+        async def send(message: Message, answer: type[R]) -> R:
+            return await self._exchange(message, self.version_of(type(message)), answer, deadline)
+
         try:
             lifetime_s = await authenticate(self._config.login, self.address, send, deadline)
         except BaseException as error:
             await self.aclose()
-            if is_reauthentication and isinstance(error, AuthenticationError) and error.has_stale_credential:
+            if is_repeat and isinstance(error, AuthenticationError) and error.has_stale_credential:
                 # The caller's request has not been sent, and a new connection gets a new credential.
                 raise ConnectionClosedError(self.address) from error
             raise
         self._reauthenticate_at = trio.current_time() + lifetime_s * _REAUTHENTICATION_FRACTION
-        if is_reauthentication:
+        if is_repeat:
             # The server counts from the arrival of the handshake, which was no later than now.
             self._may_reauthenticate_at = trio.current_time() + reauthentication.MIN_INTERVAL_S
 
-    async def _send_sasl_request(self, message: Message, response_class: type[R], deadline: float) -> R:
-        response = await self._exchange(message, self.version_of(type(message)), deadline)
-        assert isinstance(response, response_class)
-        return response
-
-    async def _exchange(
-        self, message: Message, version: int, deadline: float, response_class: type[Message] = Message
-    ) -> Message:
-        """Send a message and return its response. The caller must hold the lock."""
-        api_key = message.schema().api_key
-        assert api_key is not None
-        api = message.schema().name.removesuffix("Request")
+    async def _exchange(self, message: Message, version: int, answer: type[R], deadline: float) -> R:
+        """Send a message, and return its response. The caller holds the turn of an idle connection."""
         if self.closed:
             raise ConnectionClosedError(self.address)
+        try:
+            index = await self._send(message, version, deadline)
+            return await self._receive(index, message, version, answer, deadline)
+        except ConnectionClosedError as error:
+            # Unlike a read, this request must not be repeated as if it had never been sent.
+            raise ConnectionLostError(self.address, _name_api(message), error.reason) from error
 
-        correlation_id = self._next_correlation_id
-        self._next_correlation_id = (correlation_id + 1) % _CORRELATION_ID_LIMIT
+    async def _send(self, message: Message, version: int, deadline: float) -> int:
+        """Send a message, and return its index in the pipeline. The caller holds the turn."""
+        api = _name_api(message)
+        correlation_id = self._pipeline.sent_count % _CORRELATION_ID_LIMIT
         # Encoded before anything is sent, so that a message which can't be encoded leaves the connection usable.
         try:
-            request_frame = self._schema_set.encode_request(
+            frame = self._schema_set.encode_request(
                 message, version, correlation_id=correlation_id, client_id=self._config.client_id
             )
         except EncodeError as error:
             raise ConfigError(error.path, f"{api} can't be sent: {error.reason}") from error
+        # A cancellation within the send would close the connection.
+        await trio.lowlevel.checkpoint_if_cancelled()
         record_request(message)
+        return await self._pipeline.send(frame, api, deadline)
 
+    async def _receive(self, index: int, message: Message, version: int, answer: type[R], deadline: float) -> R:
+        """Return the response to the message that has this index in the pipeline."""
+        api = _name_api(message)
+        api_key = message.schema().api_key
+        assert api_key is not None
         try:
-            request_deadline = trio.current_time() + self._config.request_timeout_ms / 1000
-            with trio.fail_at(min(deadline, request_deadline)):
-                response_frame = await self._send_and_receive(request_frame, api)
-            response = self._decode(
-                response_frame, api_key, version, correlation_id=correlation_id, api=api, response_class=response_class
-            )
-        except BaseException as error:
+            frame = await self._pipeline.receive(index, api, deadline)
+        except ConnectionLostError as error:
+            if error.reason == TIMED_OUT and trio.current_time() < self._pipeline.throttled_until:
+                # This is a read, which the node holds because of the response to an earlier one.
+                raise self._build_throttled_error() from None
+            raise
+        try:
+            response = self._decode(frame, api_key, version, index % _CORRELATION_ID_LIMIT, api, answer)
+        except ProtocolError as error:
+            error.api = api
             await self.aclose()
-            if isinstance(error, trio.TooSlowError):
-                raise ConnectionLostError(self.address, api, TIMED_OUT) from None
-            if isinstance(error, ProtocolError):
-                error.api = api
             raise
 
         self._throttle_time_ms = getattr(response, "throttle_time_ms", 0)
-        self._throttled_until = trio.current_time() + self._throttle_time_ms / 1000
-        return response
-
-    async def _send_and_receive(self, frame: bytes, api: str) -> bytes:
-        """Send a request frame, and return the response frame with its length prefix."""
-        try:
-            await self._stream.send_all(frame)
-            length_prefix = await self._receive(_LENGTH_BYTES, start=b"", api=api)
-            size = int.from_bytes(length_prefix, "big", signed=True)
-            if not _CORRELATION_BYTES <= size <= self._config.max_frame_bytes:
-                if length_prefix.startswith(_TLS_PREFIXES):
-                    raise AuthenticationError(self.address, "speaks TLS; security.protocol must be SSL or SASL_SSL")
-                raise ProtocolError(self.address, self._describe_invalid_length(bytes(length_prefix), size))
-            return bytes(await self._receive(_LENGTH_BYTES + size, start=length_prefix, api=api))
-        except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
-            raise_refusal(error, self.address)
-            raise ConnectionLostError(self.address, api, _describe_broken_stream(error)) from error
-
-    async def _receive(self, size: int, start: bytes | bytearray, api: str) -> bytearray:
-        """Return ``start``, extended with received bytes to exactly ``size`` bytes."""
-        received = bytearray(start)
-        while len(received) < size:
-            chunk = await self._stream.receive_some(min(size - len(received), _RECEIVE_BYTES))
-            if not chunk:
-                position = f"after {len(received)} bytes of a response" if received else "before a response"
-                raise ConnectionLostError(self.address, api, f"it closed the connection {position}")
-            received += chunk
-        return received
-
-    def _describe_invalid_length(self, length_prefix: bytes, size: int) -> str:
-        for prefix, protocol in _OTHER_PROTOCOLS:
-            if length_prefix.startswith(prefix):
-                return f"it speaks {protocol}"
-        return f"a response of {size} bytes (expected {_CORRELATION_BYTES} to {self._config.max_frame_bytes})"
+        self._pipeline.throttled_until = trio.current_time() + self._throttle_time_ms / 1000
+        return cast("R", response)
 
     def _decode(
         self, frame: bytes, api_key: int, version: int, correlation_id: int, api: str, response_class: type[Message]
     ) -> Message:
         """Check the correlation id of a response frame, and decode the response. Raises ``ProtocolError``."""
-        received_id = int.from_bytes(frame[_LENGTH_BYTES : _LENGTH_BYTES + _CORRELATION_BYTES], "big", signed=True)
+        received_id = int.from_bytes(frame[LENGTH_BYTES : LENGTH_BYTES + CORRELATION_BYTES], "big", signed=True)
         if received_id != correlation_id:
             raise ProtocolError(
                 self.address, f"the response to {api} has the correlation id {received_id} instead of {correlation_id}"
@@ -372,10 +374,11 @@ class Connection:
 
 
 async def restart_if_closed(attempt: Callable[[], Awaitable[T]]) -> T:
-    """Run ``attempt``, and restart it whenever its connection is closed before its request is sent.
+    """Run ``attempt``, and restart it whenever it raises ``ConnectionClosedError``.
 
-    Tasks share a connection, so one task's cancelled or failed request closes it for those that wait. That says nothing
-    about the node. ``attempt`` must be safe to repeat, have a deadline, and get its connection from the pool each time.
+    Tasks share a connection, so one task's cancelled or failed request may close it for those that wait. That says
+    nothing about the node. ``attempt`` must be safe to repeat, have a deadline, and get its connection from the pool
+    each time.
     """
     while True:
         with suppress(ConnectionClosedError):
@@ -429,19 +432,17 @@ def _choose_fallback_version(rejection: ApiVersionsResponse, rejected_version: i
 
 def _peek_error_code(frame: bytes) -> int:
     """Return the error code of an ApiVersions response, which follows the correlation id in every version."""
-    start = _LENGTH_BYTES + _CORRELATION_BYTES
+    start = LENGTH_BYTES + CORRELATION_BYTES
     return int.from_bytes(frame[start : start + _ERROR_CODE_BYTES], "big", signed=True)
 
 
-def _describe_broken_stream(error: BaseException) -> str:
-    """Return the operating system's message about a broken stream, or a generic message if trio passes on none."""
-    cause = error.__cause__
-    if isinstance(cause, OSError) and cause.strerror:
-        return cause.strerror
-    return "the connection broke"
+def _name_api(request: Message) -> str:
+    return request.NAME.removesuffix("Request")
 
 
-def _read_software_version() -> str:
+def _build_api_versions(version: int) -> ApiVersionsRequest:
     from kafkaproto.client.version import software_version
 
-    return software_version()
+    if version < _SOFTWARE_FIELDS_FIRST_VERSION:
+        return ApiVersionsRequest(client_software_name="", client_software_version="")
+    return ApiVersionsRequest(client_software_name=SOFTWARE_NAME, client_software_version=software_version())

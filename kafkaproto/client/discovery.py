@@ -317,7 +317,7 @@ class Discovery:
         """Return a connection to one of the addresses for which ``matches`` is true, or ``None``.
 
         All addresses are tried concurrently, so that an unresponsive one does not delay the others. An address that
-        fails counts as no match. A match cancels the other requests, which closes their connections.
+        fails counts as no match. A match cancels the other requests, which may close their connections.
         """
         search_deadline = self.pool.shorten_deadline(deadline)
         match: Connection | None = None

@@ -71,7 +71,7 @@ class NodeUnreachableError(ClientError):
 
 
 class ConnectionClosedError(NodeUnreachableError):
-    """Another task's failed call, or a reauthentication, closed the connection before this request was sent."""
+    """Another task's failed call, or a reauthentication, closed the connection. No change was sent."""
 
     def __init__(self, address: Address) -> None:
         super().__init__(address, "the connection is closed")
@@ -165,7 +165,7 @@ class NoLeaderError(NotReadyError):
 
 
 class ThrottledError(NotReadyError):
-    """The node at ``address`` throttles this client beyond the call's deadline. The request was not sent."""
+    """The node at ``address`` throttles this client beyond the call's deadline. No change was sent."""
 
 
 class ProtocolError(ClientError):

@@ -28,7 +28,7 @@ async def list_topics(router: RequestRouter) -> Sequence[str]:
     async def attempt(deadline: float) -> Sequence[str]:
         connection = await connect_for_metadata(router, deadline)
         request = MetadataRequest(topics=None, allow_auto_topic_creation=False)
-        response = await connection.request(request, MetadataResponse, deadline)
+        response = await connection.read(request, MetadataResponse, deadline)
         check("Metadata", response.error_code, message=None, connection=connection)
         return sorted(topic.name for topic in response.topics if topic.name is not None and not topic.error_code)
 
@@ -48,7 +48,7 @@ async def list_config_resources(router: RequestRouter, resource_type: ConfigReso
         elif resource_type is not ConfigResourceType.CLIENT_METRICS:
             raise UnsupportedByServerError(connection.address, api, "it lists only client metrics")
 
-        response = await connection.request(request, ListConfigResourcesResponse, deadline)
+        response = await connection.read(request, ListConfigResourcesResponse, deadline)
         check(api, response.error_code, message=None, connection=connection)
         return sorted([resource.resource_name for resource in response.config_resources])
 
@@ -63,7 +63,7 @@ async def list_groups(router: RequestRouter) -> Sequence[str]:
         group_ids: set[str] = set()
         for node in cluster.nodes:
             connection = await router.connect_to_node(node, deadline)
-            response = await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
+            response = await connection.read(ListGroupsRequest(), ListGroupsResponse, deadline)
             check("ListGroups", response.error_code, message=None, connection=connection)
             group_ids.update([group.group_id for group in response.groups])
         return sorted(group_ids)

@@ -173,7 +173,7 @@ async def _may_inherit(router: RequestRouter, topic_names: Collection[str]) -> b
         )
         for name in topic_names
     ]
-    response = await router.request(DescribeConfigsRequest(resources=resources), DescribeConfigsResponse)
+    response = await router.read(DescribeConfigsRequest(resources=resources), DescribeConfigsResponse)
     return not all(
         any(config.config_source == ConfigSource.DYNAMIC_TOPIC_CONFIG for config in result.configs)
         for result in response.results
@@ -235,7 +235,7 @@ async def _read_static_value(
 
 
 async def _list_hosted_topics(connection: Connection, deadline: float) -> set[str]:
-    response = await connection.request(DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse, deadline)
+    response = await connection.read(DescribeLogDirsRequest(topics=None), DescribeLogDirsResponse, deadline)
     return {topic.name for directory in response.results for topic in directory.topics}
 
 

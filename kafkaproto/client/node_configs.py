@@ -31,7 +31,7 @@ async def read_own_configs(
         for node_id in node_ids
     ]
     request = DescribeConfigsRequest(resources=resources, include_synonyms=synonyms)
-    response = await connection.request(request, DescribeConfigsResponse, deadline)
+    response = await connection.read(request, DescribeConfigsResponse, deadline)
 
     for result in response.results:
         # The node returns INVALID_REQUEST for every id but its own.

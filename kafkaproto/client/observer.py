@@ -148,7 +148,7 @@ class MetadataObserver:
             request = FetchSnapshotRequest(
                 max_bytes=FETCH_BYTES, topics=[TopicSnapshot(name=METADATA_TOPIC, partitions=[requested_partition])]
             )
-            response = await connection.request(request, FetchSnapshotResponse, deadline)
+            response = await connection.read(request, FetchSnapshotResponse, deadline)
             check_log_permission("FetchSnapshot", response.error_code, connection)
 
             partitions = []

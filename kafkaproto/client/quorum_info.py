@@ -102,7 +102,7 @@ class QuorumInfo:
 async def read_quorum(connection: Connection, deadline: float) -> QuorumInfo:
     """Send DescribeQuorum once, and convert its response."""
     request = DescribeQuorumRequest(topics=[TopicData(topic_name=METADATA_TOPIC, partitions=[PartitionData()])])
-    response = await connection.request(request, DescribeQuorumResponse, deadline)
+    response = await connection.read(request, DescribeQuorumResponse, deadline)
     check("DescribeQuorum", response.error_code, response.error_message, connection)
 
     partitions = []

@@ -45,7 +45,7 @@ async def describe_client_quotas(
         ComponentData(entity_type=entity_type, match_type=_MATCH_ANY, match=None) for entity_type in any_name
     )
     request = DescribeClientQuotasRequest(components=components, strict=True)
-    response = await router.request(request, DescribeClientQuotasResponse)
+    response = await router.read(request, DescribeClientQuotasResponse)
 
     quotas = []
     for entry in response.entries or ():

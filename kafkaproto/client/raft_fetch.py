@@ -50,7 +50,7 @@ async def send_fetch(
     partition = FetchPartition(current_leader_epoch=epoch, fetch_offset=offset, last_fetched_epoch=last_epoch)
     topic = FetchTopic(topic=METADATA_TOPIC, topic_id=METADATA_TOPIC_ID, partitions=[partition])
     request = FetchRequest(cluster_id=cluster_id, max_wait_ms=max_wait_ms, max_bytes=max_bytes, topics=[topic])
-    response = await connection.request(request, FetchResponse, deadline)
+    response = await connection.read(request, FetchResponse, deadline)
     check_log_permission("Fetch", response.error_code, connection)
     check("Fetch", response.error_code, message=None, connection=connection)
     return response

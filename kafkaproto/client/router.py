@@ -150,6 +150,17 @@ class RequestRouter:
 
         return await self.call_with_retries(attempt, final=final, writes=find_written_api(message))
 
+    async def read(self, message: Message, answer: type[R]) -> R:
+        """Send a request that changes nothing, with retries. Raises ``AdminError`` for a top-level error."""
+
+        async def attempt(deadline: float) -> R:
+            connection = await self.connect_for_writing(deadline)
+            response = await connection.read(message, answer, deadline)
+            _check_response(message, response, connection)
+            return response
+
+        return await self.call_with_retries(attempt)
+
     async def send(self, message: Message, response_class: type[R], deadline: float, results_field: str = "") -> R:
         """Send a request once, to the node that accepts changes. See `send_on`."""
         connection = await self.connect_for_writing(deadline)
@@ -172,17 +183,7 @@ class RequestRouter:
         if find_written_api(message):
             self.require_verified(connection)
         response = await connection.request(message, response_class, deadline, version=version)
-
-        api = message.NAME.removesuffix("Request")
-        results = getattr(response, results_field, ())
-        for part in (response, *results):
-            # Not every response has these fields.
-            error_code = getattr(part, "error_code", 0)
-            error_message = getattr(part, "error_message", None)
-            check(api, error_code, error_message, connection)
-        # NOT_CONTROLLER at any depth means that the request must be retried at the new active controller.
-        if ErrorCode.NOT_CONTROLLER in errors_of(response):
-            check(api, ErrorCode.NOT_CONTROLLER, message=None, connection=connection)
+        _check_response(message, response, connection, results_field)
         return response
 
     def require_verified(self, connection: Connection) -> None:
@@ -230,7 +231,7 @@ class RequestRouter:
                         raise
                     if isinstance(error, ConnectionLostError) and error.api not in SETUP_APIS:
                         has_lost_response = True
-                    # A throttled attempt has sent nothing, so the last response still gives the cause.
+                    # A throttled attempt has no response, so the last response still gives the cause.
                     if last_error is None or not isinstance(error, ThrottledError):
                         last_error = error
 
@@ -322,6 +323,19 @@ class RequestRouter:
             "schema_set": self.schema_set,
             "on_retry": self.on_retry,
         }
+
+
+def _check_response(request: Message, response: Message, connection: Connection, results_field: str = "") -> None:
+    api = request.NAME.removesuffix("Request")
+    results = getattr(response, results_field, ())
+    for part in (response, *results):
+        # Not every response has these fields.
+        error_code = getattr(part, "error_code", 0)
+        error_message = getattr(part, "error_message", None)
+        check(api, error_code, error_message, connection)
+    # NOT_CONTROLLER at any depth means that the request must be retried at the new active controller.
+    if ErrorCode.NOT_CONTROLLER in errors_of(response):
+        check(api, ErrorCode.NOT_CONTROLLER, message=None, connection=connection)
 
 
 def _parse_bootstrap(option: str, value: str | Address | Iterable[str | Address]) -> Sequence[Address]:

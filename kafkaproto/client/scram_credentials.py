@@ -76,7 +76,7 @@ async def _read_credentials(router: RequestRouter, user: str | None, deadline: f
     connection = await router.connect_for_writing(deadline)
     users = None if user is None else [UserName(name=user)]
     request = DescribeUserScramCredentialsRequest(users=users)
-    response = await connection.request(request, DescribeUserScramCredentialsResponse, deadline)
+    response = await connection.read(request, DescribeUserScramCredentialsResponse, deadline)
     check("DescribeUserScramCredentials", response.error_code, response.error_message, connection)
 
     credentials = {}

@@ -141,7 +141,7 @@ async def _read_topics(
     """Send Metadata once, without automatic topic creation, and return the description or error of each topic."""
     topics = [MetadataRequestTopic(name=name) for name in names]
     request = MetadataRequest(topics=topics, allow_auto_topic_creation=False)
-    response = await connection.request(request, MetadataResponse, deadline)
+    response = await connection.read(request, MetadataResponse, deadline)
     check("Metadata", response.error_code, message=None, connection=connection)
 
     results: dict[str, TopicDescription | AdminError] = {}

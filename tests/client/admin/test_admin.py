@@ -127,6 +127,7 @@ async def test_closed_idle_connection_is_replaced_before_sending(nursery):
     async with AdminClient(bootstrap_servers="a:1", connect=connect, config=ClientConfig(retries=0)) as admin:
         for _ in range(2):
             await admin.describe_features()
+            await trio.testing.wait_all_tasks_blocked()
             await node_streams[-1].send_eof()
         with pytest.raises(AdminError) as caught:
             await admin.unregister_controller(777)

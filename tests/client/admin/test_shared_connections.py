@@ -33,7 +33,7 @@ ROUNDS = 20
 
 def close_before_request(monkeypatch, number):
     """Close the connection of one request before it is sent, as the cancellation of the request before it does."""
-    send = Connection.request
+    send = Connection._call
     numbers = itertools.count(1)
     closed = []
 
@@ -43,7 +43,7 @@ def close_before_request(monkeypatch, number):
             await connection.aclose()
         return await send(connection, *arguments, **options)
 
-    monkeypatch.setattr(Connection, "request", request)
+    monkeypatch.setattr(Connection, "_call", request)
     return closed
 
 
