@@ -15,7 +15,7 @@ for an integer, any iterable for a list, and a code for the member of an enum. A
 ``ClientError``.
 
 The calls about topics and ACLs accept a single item in place of a list. They return each item's result or error, and
-raise an error only if no item has a result.
+raise an error only if no item has a result. The config calls do the same for a list or mapping of resources.
 
 After a lost response, the retry of a topic change may be rejected because the first attempt succeeded. With
 ``bootstrap_controllers``, the client then reads the metadata log, which needs DESCRIBE and CLUSTER_ACTION on the
@@ -72,7 +72,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 if TYPE_CHECKING:
     from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
     from kafkaproto.client.admin import Admin, AdminClient
-    from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource, Synonym
+    from kafkaproto.client.config_views import ConfigChange, ConfigEntry, Resource, Synonym
     from kafkaproto.client.features import FeatureUpdate
     from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint, Replica
     from kafkaproto.client.quotas import ClientQuota
@@ -138,7 +138,7 @@ __all__ = [
 _LAZY_EXPORTS = {
     "acl_views": ("AclBinding", "AclBindingFilter"),
     "admin": ("Admin", "AdminClient"),
-    "configs": ("ConfigChange", "ConfigEntry", "Resource", "Synonym"),
+    "config_views": ("ConfigChange", "ConfigEntry", "Resource", "Synonym"),
     "features": ("FeatureUpdate",),
     "quorum_info": ("QuorumInfo", "RaftEndpoint", "Replica"),
     "quotas": ("ClientQuota",),

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import Protocol, Self
+from typing import Any, Protocol, Self, overload
 
 from kafkaproto.client import acls as acl_calls
 from kafkaproto.client import cluster, configs, features, listings, quorum, quotas, scram_credentials, unregistration
@@ -16,10 +16,12 @@ from kafkaproto.client import topics as topic_calls
 from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
 from kafkaproto.client.arguments import check_arguments
 from kafkaproto.client.config import ClientConfig, Settings
-from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
+from kafkaproto.client.config_views import ConfigEntry, Resource
+from kafkaproto.client.configs import Changes, K
 from kafkaproto.client.connect import Connector, open_stream
 from kafkaproto.client.errors import AdminError, ClientError
 from kafkaproto.client.features import FeatureUpdate
+from kafkaproto.client.item_calls import get_only_result
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
 from kafkaproto.client.quotas import ClientQuota
 from kafkaproto.client.router import R, RequestRouter
@@ -285,32 +287,65 @@ class AdminClient:
         """
         return await topic_calls.delete_topics(self._router, names)
 
-    @check_arguments
-    async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
-        """Return all configs of the resource, ordered by name.
+    @overload
+    async def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]: ...
 
-        A string is the name of a topic. Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or
-        CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
+    @overload
+    async def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
+
+    @check_arguments
+    async def describe_configs(self, resource: Resource | str | Iterable[Resource | str]) -> Any:
+        """Return all configs of a resource, ordered by name, or those of each resource in a list.
+
+        A string is the name of a topic. The errors are ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST
+        or CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
+
+        The error of a single resource is raised. For a list, the result maps each resource, as it was given, to its
+        configs or its error.
         """
+        if isinstance(resource, Resource | str):
+            return get_only_result(await configs.describe_configs(self._router, [resource]))
         return await configs.describe_configs(self._router, resource)
+
+    @overload
+    async def alter_configs(
+        self, resource: Resource | str, changes: Changes, *, validate_only: bool = False
+    ) -> None: ...
+
+    @overload
+    async def alter_configs(
+        self, resource: Mapping[K, Changes], *, validate_only: bool = False
+    ) -> Mapping[K, ClientError | None]: ...
 
     @check_arguments
     async def alter_configs(
         self,
-        resource: Resource | str,
-        changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
+        resource: Resource | str | Mapping[K, Changes],
+        changes: Changes | None = None,
         *,
         validate_only: bool = False,
-    ) -> None:
-        """Apply these changes to the resource's configs atomically.
+    ) -> Any:
+        """Apply changes to the configs of a resource atomically, or to those of each resource in a mapping.
 
-        A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
+        A string is the name of a topic. The changes are a list of ``ConfigChange``, or a mapping that sets its values
+        and deletes the configs whose value is ``None``.
 
-        Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
+        The errors are ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
         UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. The error message never contains the value of a
         sensitive or unknown config, even if the server's message did.
+
+        The error of a single resource is raised. For a mapping from resources to their changes, the result has the
+        error of each resource, or ``None``. Some resources may be changed although others fail.
         """
-        await configs.alter_configs(self._router, resource, changes, validate_only=validate_only)
+        if isinstance(resource, Mapping):
+            if changes is not None:
+                raise TypeError("changes: expected None, since the mapping of resources has the changes")
+            return await configs.alter_configs(self._router, resource, validate_only=validate_only)
+        if changes is None:
+            raise TypeError("changes: expected the changes of the resource, got None")
+        return get_only_result(
+            await configs.alter_configs(self._router, {resource: changes}, validate_only=validate_only)
+        )
 
     async def list_topics(self) -> Sequence[str]:
         """Return the names of all topics, including Kafka's internal topics.

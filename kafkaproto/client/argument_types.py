@@ -16,7 +16,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from enum import Enum, IntEnum
 from functools import cache, partial
 from types import NoneType, UnionType
-from typing import Any, Protocol, Union, cast, get_args, get_origin, get_type_hints
+from typing import Any, Protocol, TypeVar, Union, cast, get_args, get_origin, get_type_hints
 
 from kafkaproto.client.errors import ConfigError
 
@@ -45,6 +45,8 @@ class Converter:
     """Converts values to the type that the annotation ``expected`` describes."""
 
     def __init__(self, expected: Any) -> None:
+        if isinstance(expected, TypeVar):
+            expected = expected.__bound__
         alternatives = get_args(expected) if get_origin(expected) in _UNIONS else (expected,)
         self._expected = expected
         self._alternatives = [(_build_test(option), _build_conversion(option)) for option in alternatives]
@@ -218,6 +220,8 @@ def _describe_value_type(value: object) -> str:
 
 def _describe_annotation(expected: Any) -> str:
     """Describe an annotation in words, such as ``an iterable of str``."""
+    if isinstance(expected, TypeVar):
+        expected = expected.__bound__
     origin = get_origin(expected)
     parameters = get_args(expected)
     if origin in _UNIONS:

@@ -10,9 +10,11 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+from typing import Any, cast, overload
 
 from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
-from kafkaproto.client.configs import ConfigChange, ConfigEntry, Resource
+from kafkaproto.client.config_views import ConfigEntry, Resource
+from kafkaproto.client.configs import Changes, K
 from kafkaproto.client.errors import AdminError, ClientError
 from kafkaproto.client.features import FeatureUpdate
 from kafkaproto.client.quorum_info import QuorumInfo, RaftEndpoint
@@ -213,30 +215,51 @@ class AdminClient(Blocking):
         """
         return self._do(self._admin.delete_topics, names)
 
-    def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]:
-        """Return all configs of the resource, ordered by name.
+    @overload
+    def describe_configs(self, resource: Resource | str) -> Sequence[ConfigEntry]: ...
 
-        A string is the name of a topic. Raises ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST or
-        CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
+    @overload
+    def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
+
+    def describe_configs(self, resource: Resource | str | Iterable[Resource | str]) -> Any:
+        """Return all configs of a resource, ordered by name, or those of each resource in a list.
+
+        A string is the name of a topic. The errors are ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST
+        or CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
+
+        The error of a single resource is raised. For a list, the result maps each resource, as it was given, to its
+        configs or its error.
         """
-        return self._do(self._admin.describe_configs, resource)
+        return self._do(cast("Any", self._admin.describe_configs), resource)
+
+    @overload
+    def alter_configs(self, resource: Resource | str, changes: Changes, *, validate_only: bool = False) -> None: ...
+
+    @overload
+    def alter_configs(
+        self, resource: Mapping[K, Changes], *, validate_only: bool = False
+    ) -> Mapping[K, ClientError | None]: ...
 
     def alter_configs(
         self,
-        resource: Resource | str,
-        changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
+        resource: Resource | str | Mapping[K, Changes],
+        changes: Changes | None = None,
         *,
         validate_only: bool = False,
-    ) -> None:
-        """Apply these changes to the resource's configs atomically.
+    ) -> Any:
+        """Apply changes to the configs of a resource atomically, or to those of each resource in a mapping.
 
-        A string is the name of a topic. A mapping sets its values, and deletes the configs whose value is ``None``.
+        A string is the name of a topic. The changes are a list of ``ConfigChange``, or a mapping that sets its values
+        and deletes the configs whose value is ``None``.
 
-        Raises ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
+        The errors are ``AdminError`` with INVALID_CONFIG for a value, INVALID_REQUEST for a config that is given twice,
         UNKNOWN_TOPIC_OR_PARTITION or BROKER_ID_NOT_REGISTERED. The error message never contains the value of a
         sensitive or unknown config, even if the server's message did.
+
+        The error of a single resource is raised. For a mapping from resources to their changes, the result has the
+        error of each resource, or ``None``. Some resources may be changed although others fail.
         """
-        return self._do(self._admin.alter_configs, resource, changes, validate_only=validate_only)
+        return self._do(cast("Any", self._admin.alter_configs), resource, changes, validate_only=validate_only)
 
     def list_topics(self) -> Sequence[str]:
         """Return the names of all topics, including Kafka's internal topics.

@@ -37,9 +37,11 @@ _IGNORED_SETTINGS = frozenset(
     {
         "auto.include.jmx.reporter",
         "bootstrap.controllers",
+        "bootstrap.resolve.timeout.ms",
         "bootstrap.servers",
         "connections.max.idle.ms",
         "enable.metrics.push",
+        "metadata.cluster.check.enable",
         "metadata.max.age.ms",
         "metadata.recovery.rebootstrap.trigger.ms",
         "metadata.recovery.strategy",

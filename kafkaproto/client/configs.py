@@ -4,20 +4,32 @@ Brokers, topics, groups and subscriptions to client metrics have configs.
 
 The configs of one broker are read from that broker, and changed through it. With bootstrap controllers, the active
 controller changes them, for any broker that is registered. Loggers are read and changed at their own node.
+
+A call sends the requests for different nodes at the same time.
 """
 
 from __future__ import annotations
 
-import re
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, fields
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from functools import partial
+from operator import attrgetter
+from typing import TypeVar
 
 from kafkaproto.client.cluster_description import BROKERS
 from kafkaproto.client.config import format_value
-from kafkaproto.client.connection import Connection, check
-from kafkaproto.client.errors import AdminError, ConfigError, ProtocolError, UnsupportedByServerError
+from kafkaproto.client.config_views import ConfigChange, ConfigEntry, EntryConverter, Resource
+from kafkaproto.client.connection import Connection
+from kafkaproto.client.errors import ClientError, ConfigError, UnsupportedByServerError
+from kafkaproto.client.item_calls import Connect, call_for_groups, find_error, order_by_name
+from kafkaproto.client.redaction import redact_messages, select_secret_names
 from kafkaproto.client.router import RequestRouter
-from kafkaproto.common.constants import ConfigOperation, ConfigResourceType, ConfigSource
+from kafkaproto.common.constants import (
+    MIN_INSYNC_REPLICAS,
+    RECORDS_MAX,
+    ConfigOperation,
+    ConfigResourceType,
+)
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -25,80 +37,141 @@ from kafkaproto.messages import (
     IncrementalAlterConfigsResponse,
 )
 from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
-from kafkaproto.messages.describe_configs_response import DescribeConfigsResourceResult
 from kafkaproto.messages.incremental_alter_configs_request import AlterableConfig, AlterConfigsResource
-from kafkaproto.protocol.error_codes import ErrorCode
 
-_FINAL_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
-"""Kafka counts this error as retriable, but here it means that the topic does not exist."""
 _SOURCES_FIRST_VERSION = 1
 """DescribeConfigs 0 returns neither sources nor synonyms."""
 
-_ConfigValues = Mapping[str, str | int | float | bool | None]
+_RESOURCES_PER_READ = 1_000
+"""A topic takes about 3 kB of a response. A node also serves other clients between the requests of one call."""
+
+Changes = Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None]
+"""The changes of one resource. A mapping sets its values, and deletes the configs whose value is ``None``."""
+
+K = TypeVar("K", bound=Resource | str)
+"""The type by which a caller names resources, which is also the key of their results."""
+
+_Key = tuple[int, str]
+"""The type and name of a resource, as a request and its response have them."""
+_get_key = attrgetter("resource_type", "resource_name")
+_TOPIC = int(ConfigResourceType.TOPIC)
+_NODE_TYPES = (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
 
 
-@dataclass(frozen=True, slots=True)
-class Resource:
-    """An entity that has configs or loggers, such as a topic or a broker.
+async def describe_configs(
+    router: RequestRouter, resources: Iterable[K]
+) -> dict[K, Sequence[ConfigEntry] | ClientError]:
+    """Return the configs of each resource, ordered by name, or its error."""
+    keys = {resource: _build_key(resource) for resource in resources}
+    groups = [
+        (_choose_connect(router, node_id), node_keys[start : start + _RESOURCES_PER_READ])
+        for node_id, node_keys in _group_by_node(keys.values(), own_types=_NODE_TYPES).items()
+        for start in range(0, len(node_keys), _RESOURCES_PER_READ)
+    ]
+    results = await call_for_groups(router, "DescribeConfigs", groups, _read_configs, writes=False)
+    return {resource: results[key] for resource, key in keys.items()}
 
-    The name of a broker is its id, or empty for the defaults of all brokers.
+
+async def alter_configs(
+    router: RequestRouter, changes: Mapping[K, Changes], *, validate_only: bool = False
+) -> dict[K, ClientError | None]:
+    """Apply the changes of each resource atomically, and return its error."""
+    api = "IncrementalAlterConfigs"
+    keys = {resource: _build_key(resource) for resource in changes}
+    configs: dict[_Key, list[AlterableConfig]] = {}
+    for resource, key in keys.items():
+        if key in configs:
+            raise ConfigError("resource", f"the topic {key[1]!r} is given both by its name and as a Resource")
+        configs[key] = _build_changes(changes[resource])
+
+    async def send(connection: Connection, pending: Sequence[_Key], deadline: float) -> Sequence[ClientError | None]:
+        request = IncrementalAlterConfigsRequest(
+            resources=[
+                AlterConfigsResource(resource_type=key[0], resource_name=key[1], configs=configs[key])
+                for key in pending
+            ],
+            validate_only=validate_only,
+        )
+        response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
+        _redact_error_messages(response, configs)
+        errors = {_get_key(result): find_error(api, result, connection) for result in response.responses}
+        return order_by_name(api, pending, errors, connection)
+
+    # The active controller can change any broker's configs, but only a node itself can change its loggers.
+    own_types = _NODE_TYPES if router.endpoint_type == BROKERS else (ConfigResourceType.BROKER_LOGGER,)
+    groups = [
+        (_choose_connect(router, node_id), request_keys)
+        for node_id, node_keys in _group_by_node(configs, own_types).items()
+        for request_keys in _split_by_records(node_keys, configs)
+    ]
+    results = await call_for_groups(router, api, groups, send, writes=not validate_only)
+    return {resource: results[key] for resource, key in keys.items()}
+
+
+async def _read_configs(
+    connection: Connection, keys: Sequence[_Key], deadline: float
+) -> Sequence[Sequence[ConfigEntry] | ClientError]:
+    api = "DescribeConfigs"
+    if connection.version_of(DescribeConfigsRequest) < _SOURCES_FIRST_VERSION:
+        raise UnsupportedByServerError(connection.address, api, "it does not return config sources")
+    resources = [
+        DescribeConfigsResource(resource_type=resource_type, resource_name=name, configuration_keys=None)
+        for resource_type, name in keys
+    ]
+    request = DescribeConfigsRequest(resources=resources, include_synonyms=True)
+    response = await connection.read(request, DescribeConfigsResponse, deadline)
+
+    converter = EntryConverter()
+    results = {
+        _get_key(result): find_error(api, result, connection) or converter.convert(result.configs)
+        for result in response.results
+    }
+    return order_by_name(api, keys, results, connection)
+
+
+def _build_key(resource: Resource | str) -> _Key:
+    if isinstance(resource, str):
+        return _TOPIC, resource
+    return int(resource.type), resource.name
+
+
+def _group_by_node(keys: Iterable[_Key], own_types: Collection[int]) -> dict[int | None, list[_Key]]:
+    """Return the distinct keys by the id of the node that handles them.
+
+    A node handles its own resources of the ``own_types``. The id ``None`` stands for the node that accepts changes.
     """
-
-    type: ConfigResourceType
-    name: str
-
-
-class _RedactedRepr:
-    """A mixin for the config dataclasses, whose repr hides a value that may be secret."""
-
-    __slots__ = ()
-
-    def __repr__(self) -> str:
-        from kafkaproto.schema.secrets import HIDDEN, has_url_password, is_open
-
-        # Every subclass is a dataclass, which the type checker can't know.
-        values = {field.name: getattr(self, field.name) for field in fields(self)}  # type: ignore[arg-type]
-        if values["value"] is not None:
-            may_be_secret = values.get("is_sensitive") or not is_open(values["name"])
-            if may_be_secret or has_url_password(values["value"]):
-                values["value"] = HIDDEN
-
-        arguments = ", ".join(f"{name}={value!r}" for name, value in values.items())
-        return f"{type(self).__name__}({arguments})"
+    groups: defaultdict[int | None, list[_Key]] = defaultdict(list)
+    for key in dict.fromkeys(keys):
+        resource_type, name = key
+        try:
+            # An empty name stands for the defaults of all brokers.
+            node_id = int(name) if name and resource_type in own_types else None
+        except ValueError:
+            raise ConfigError("resource", f"the name of a broker is its id, not {name!r}") from None
+        groups[node_id].append(key)
+    return groups
 
 
-@dataclass(frozen=True, slots=True, repr=False)
-class Synonym(_RedactedRepr):
-    """The value of a config from one source. The first of a config's synonyms is in effect."""
-
-    name: str
-    value: str | None
-    source: ConfigSource
+def _choose_connect(router: RequestRouter, node_id: int | None) -> Connect:
+    return router.connect_for_writing if node_id is None else partial(router.connect_to_listed, node_id)
 
 
-@dataclass(frozen=True, slots=True, repr=False)
-class ConfigEntry(_RedactedRepr):
-    """A config as the server returns it. The server omits the value of a sensitive config."""
-
-    name: str
-    value: str | None
-    source: ConfigSource
-    is_sensitive: bool
-    is_read_only: bool
-    synonyms: tuple[Synonym, ...]
-
-
-@dataclass(frozen=True, slots=True, repr=False)
-class ConfigChange(_RedactedRepr):
-    """A change of a config. ``value`` is ``None`` only for DELETE."""
-
-    name: str
-    value: str | None
-    operation: ConfigOperation = ConfigOperation.SET
+def _split_by_records(keys: Iterable[_Key], configs: Mapping[_Key, Sequence[AlterableConfig]]) -> list[list[_Key]]:
+    """Divide the resources among requests, since Kafka rejects a whole request that would write too many records."""
+    requests: list[list[_Key]] = []
+    total = 0
+    for key in keys:
+        # A change of min.insync.replicas also writes a record that clears the eligible leader replicas.
+        record_count = sum([2 if config.name == MIN_INSYNC_REPLICAS else 1 for config in configs[key]])
+        total += record_count
+        if not requests or total > RECORDS_MAX:
+            requests.append([])
+            total = record_count
+        requests[-1].append(key)
+    return requests
 
 
-def _build_changes(changes: Sequence[ConfigChange] | _ConfigValues) -> list[AlterableConfig]:
-    """Return the changes for a request. A mapping sets its values, and deletes the configs whose value is ``None``."""
+def _build_changes(changes: Changes) -> list[AlterableConfig]:
     if not isinstance(changes, Mapping):
         return [
             AlterableConfig(name=change.name, config_operation=change.operation, value=change.value)
@@ -113,116 +186,17 @@ def _build_changes(changes: Sequence[ConfigChange] | _ConfigValues) -> list[Alte
     ]
 
 
-def _to_resource(resource: Resource | str) -> Resource:
-    return Resource(ConfigResourceType.TOPIC, resource) if isinstance(resource, str) else resource
-
-
-def select_secret_names(names: Iterable[str], resource_type: ConfigResourceType) -> set[str]:
-    """Return the names of the sensitive and unknown configs among these."""
-    from kafkaproto.schema.secrets import is_open
-
-    return {name for name in names if not is_open(name, resource_type)}
-
-
-def redact_values(text: str, values: Iterable[str | None]) -> str:
-    """Redact the secret values that a server's error message repeats."""
-    from kafkaproto.schema.secrets import HIDDEN
-
-    secrets = {value for value in values if value and value in text}
-    # A value may be a prefix of another, so the longest is hidden first.
-    for secret in sorted(secrets, key=len, reverse=True):
-        # Only whole words are hidden, since a short value may also be part of an unrelated word.
-        text = re.sub(rf"(?<!\w){re.escape(secret)}(?!\w)", HIDDEN, text)
-    return text
-
-
-def _convert_config(config: DescribeConfigsResourceResult) -> ConfigEntry:
-    return ConfigEntry(
-        name=config.name,
-        value=config.value,
-        source=ConfigSource(config.config_source),
-        is_sensitive=config.is_sensitive,
-        is_read_only=config.read_only,
-        synonyms=tuple(
-            Synonym(synonym.name, synonym.value, ConfigSource(synonym.source)) for synonym in config.synonyms
-        ),
-    )
-
-
-async def describe_configs(router: RequestRouter, resource: Resource | str) -> Sequence[ConfigEntry]:
-    """Return all configs of the resource, ordered by name."""
-    api = "DescribeConfigs"
-    resource = _to_resource(resource)
-
-    async def attempt(deadline: float) -> Sequence[ConfigEntry]:
-        connection = await _connect_for_configs(router, resource, deadline, at_own_node=True)
-        if connection.version_of(DescribeConfigsRequest) < _SOURCES_FIRST_VERSION:
-            raise UnsupportedByServerError(connection.address, api, "it does not return config sources")
-
-        wire_resource = DescribeConfigsResource(
-            resource_type=resource.type, resource_name=resource.name, configuration_keys=None
-        )
-        request = DescribeConfigsRequest(resources=[wire_resource], include_synonyms=True)
-        response = await connection.read(request, DescribeConfigsResponse, deadline)
-
-        for result in response.results:
-            if (result.resource_type, result.resource_name) == (resource.type, resource.name):
-                check(api, result.error_code, result.error_message, connection)
-                return sorted(map(_convert_config, result.configs), key=lambda entry: entry.name)
-        raise ProtocolError(connection.address, f"{api} has no result for the resource")
-
-    return await router.call_with_retries(attempt, final=_FINAL_ERRORS)
-
-
-async def alter_configs(
-    router: RequestRouter,
-    resource: Resource | str,
-    changes: Sequence[ConfigChange] | Mapping[str, str | int | float | bool | None],
-    *,
-    validate_only: bool = False,
+def _redact_error_messages(
+    response: IncrementalAlterConfigsResponse, configs: Mapping[_Key, Sequence[AlterableConfig]]
 ) -> None:
-    """Apply these changes to the resource's configs atomically."""
-    api = "IncrementalAlterConfigs"
-    resource = _to_resource(resource)
-    configs = _build_changes(changes)
+    """Hide the resources' secret config values in the error messages of the response, in place."""
 
-    async def attempt(deadline: float) -> None:
-        # The active controller can change any broker's configs, but only a node itself can change its loggers.
-        at_own_node = router.endpoint_type == BROKERS or resource.type is ConfigResourceType.BROKER_LOGGER
-        connection = await _connect_for_configs(router, resource, deadline, at_own_node=at_own_node)
+    def list_secrets(key: _Key) -> list[str | None]:
+        names = select_secret_names((config.name for config in configs[key]), ConfigResourceType(key[0]))
+        return [config.value for config in configs[key] if config.name in names]
 
-        wire_resource = AlterConfigsResource(resource_type=resource.type, resource_name=resource.name, configs=configs)
-        request = IncrementalAlterConfigsRequest(resources=[wire_resource], validate_only=validate_only)
-        response = await connection.request(request, IncrementalAlterConfigsResponse, deadline)
-
-        if not response.responses:
-            raise ProtocolError(connection.address, f"{api} has no result for the resource")
-        for result in response.responses:
-            if result.error_code:
-                secret_names = select_secret_names((config.name for config in configs), resource.type)
-                secrets = (config.value for config in configs if config.name in secret_names)
-                message = redact_values(result.error_message or "", secrets)
-                raise AdminError(api, result.error_code, message, connection.address)
-
-    written_api = None if validate_only else api
-    await router.call_with_retries(attempt, final=_FINAL_ERRORS, writes=written_api)
-
-
-async def _connect_for_configs(
-    router: RequestRouter, resource: Resource, deadline: float, *, at_own_node: bool
-) -> Connection:
-    """Connect to the node that handles the resource's configs.
-
-    With ``at_own_node``, a resource that belongs to one node is handled by that node. Any other resource is handled
-    by the node that accepts changes.
-    """
-    is_node_resource = resource.type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER)
-    # An empty name stands for the defaults of all brokers.
-    belongs_to_one_node = is_node_resource and bool(resource.name)
-    if not (at_own_node and belongs_to_one_node):
-        return await router.connect_for_writing(deadline)
-    try:
-        node_id = int(resource.name)
-    except ValueError:
-        raise ConfigError("resource", f"the name of a broker is its id, not {resource.name!r}") from None
-    return await router.connect_to_listed(node_id, deadline)
+    failures = [result for result in response.responses if result.error_message and _get_key(result) in configs]
+    secrets = map(list_secrets, map(_get_key, failures))
+    messages = redact_messages([result.error_message or "" for result in failures], secrets)
+    for result, message in zip(failures, messages, strict=True):
+        result.error_message = message

@@ -16,6 +16,7 @@ from contextlib import contextmanager
 import trio
 
 from kafkaproto.client.address_book import CONTROLLER
+from kafkaproto.client.concurrency import gather_outcomes
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.controller_status import FETCHING_REASON, reject_voter
 from kafkaproto.client.endpoint_probe import VACATED, Occupant, identify_occupant, probe_endpoint
@@ -137,12 +138,15 @@ class Guards:
         failures: dict[int, ClientError] = {}
         with raise_as_guard_error(STATIC_VOTERS, permission="DESCRIBE_CONFIGS"):
             voter_lists = await self._observer.ask_leader(read_at_leader)
-            follower_ids = {voter.replica_id for voter in quorum.voters} - voter_lists.keys()
-            for voter_id in sorted(follower_ids):
-                try:
-                    voter_lists[voter_id] = await self._read_voter_list(voter_id)
-                except _UNREACHABLE_ERRORS as error:
-                    failures[voter_id] = error
+            follower_ids = sorted({voter.replica_id for voter in quorum.voters} - voter_lists.keys())
+            outcomes = await gather_outcomes(self._read_voter_list, follower_ids)
+            for voter_id, outcome in zip(follower_ids, outcomes, strict=True):
+                if isinstance(outcome, _UNREACHABLE_ERRORS):
+                    failures[voter_id] = outcome
+                elif isinstance(outcome, ClientError):
+                    raise outcome
+                else:
+                    voter_lists[voter_id] = outcome
 
         listing_ids = [voter_id for voter_id, voters in voter_lists.items() if self._target in voters]
         if listing_ids:

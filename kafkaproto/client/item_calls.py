@@ -11,6 +11,7 @@ from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Generic, Protocol, TypeVar, cast
 
+from kafkaproto.client.concurrency import gather_outcomes
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, ProtocolError
 from kafkaproto.client.observation import Observation
@@ -19,6 +20,9 @@ from kafkaproto.protocol.error_codes import ErrorCode
 
 K = TypeVar("K")
 V = TypeVar("V")
+
+Connect = Callable[[float], Awaitable[Connection]]
+"""A function that takes a deadline, and connects to the node that handles some items."""
 
 _FINAL_ERRORS = (ErrorCode.UNKNOWN_TOPIC_OR_PARTITION,)
 """Kafka counts this error as retriable for the sake of producers and consumers."""
@@ -59,7 +63,7 @@ async def call_for_items(
     *,
     writes: bool,
     observation: Observation[Any] | None = None,
-    connect: Callable[[float], Awaitable[Connection]] | None = None,
+    connect: Connect | None = None,
 ) -> ItemResults[K, V]:
     """Call ``send`` with the pending items until each item has a result. It returns their results in order.
 
@@ -114,8 +118,34 @@ async def call_for_items(
     return results
 
 
+async def call_for_groups(
+    router: RequestRouter,
+    api: str,
+    groups: Sequence[tuple[Connect, Sequence[K]]],
+    send: Callable[[Connection, Sequence[K], float], Awaitable[Sequence[V | ClientError]]],
+    *,
+    writes: bool,
+) -> dict[K, V | ClientError]:
+    """Run `call_for_items` for several groups of items at once, each at its own node, and return all results."""
+
+    async def call(group: tuple[Connect, Sequence[K]]) -> ItemResults[K, V]:
+        connect, items = group
+        return await call_for_items(router, api, items, send, writes=writes, connect=connect)
+
+    outcomes = await gather_outcomes(call, groups)
+    failures = [outcome for outcome in outcomes if isinstance(outcome, ClientError)]
+    if failures and len(failures) == len(outcomes):
+        # The caller must learn of a change that may have been made.
+        raise max(failures, key=lambda error: error.outcome_unknown)
+
+    results: dict[K, V | ClientError] = {}
+    for (_, items), outcome in zip(groups, outcomes, strict=True):
+        results |= dict.fromkeys(items, outcome) if isinstance(outcome, ClientError) else outcome.by_item
+    return results
+
+
 def order_by_name(
-    api: str, names: Sequence[str], by_name: Mapping[str, V], connection: Connection
+    api: str, names: Sequence[K], by_name: Mapping[K, V], connection: Connection
 ) -> list[V | ClientError]:
     """Return the result of each name in order. A name that the response has left out gets a ``ProtocolError``."""
     missing_error = _build_protocol_error(api, f"{api} has no result for an item of the request", connection)
@@ -159,3 +189,11 @@ def find_rejected_repeats(results: ItemResults[K, V], rejection: ErrorCode) -> d
         for item in results.in_doubt
         if isinstance(result := results.by_item[item], AdminError) and result.code == rejection
     }
+
+
+def get_only_result(results: Mapping[K, V | ClientError]) -> V:
+    """Return the result of a call about a single item, or raise the item's error."""
+    (result,) = results.values()
+    if isinstance(result, ClientError):
+        raise result
+    return result

@@ -5,9 +5,11 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from kafkaproto.client.cluster_description import is_broker
+from kafkaproto.client.concurrency import gather
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import UnsupportedByServerError
 from kafkaproto.client.router import RequestRouter
+from kafkaproto.client.views import Node
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.messages import (
     ListConfigResourcesRequest,
@@ -59,14 +61,14 @@ async def list_groups(router: RequestRouter) -> Sequence[str]:
     """Return the ids of all groups that any broker coordinates."""
 
     async def attempt(deadline: float) -> Sequence[str]:
-        cluster = await router.read_description(deadline)
-        group_ids: set[str] = set()
-        for node in cluster.nodes:
+        async def list_at(node: Node) -> list[str]:
             connection = await router.connect_to_node(node, deadline)
             response = await connection.read(ListGroupsRequest(), ListGroupsResponse, deadline)
             check("ListGroups", response.error_code, message=None, connection=connection)
-            group_ids.update([group.group_id for group in response.groups])
-        return sorted(group_ids)
+            return [group.group_id for group in response.groups]
+
+        cluster = await router.read_description(deadline)
+        return sorted(set().union(*await gather(list_at, cluster.nodes)))
 
     return await router.call_with_retries(attempt)
 

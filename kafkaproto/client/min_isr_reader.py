@@ -11,11 +11,10 @@ from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from contextlib import suppress
 from typing import TYPE_CHECKING, NamedTuple, TypeVar
 
-import trio
-
 from kafkaproto.client.address_book import BROKER, CONTROLLER
 from kafkaproto.client.cluster import describe_cluster, find_active_controller
 from kafkaproto.client.cluster_description import BROKERS
+from kafkaproto.client.concurrency import gather_outcomes
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.controller_lookup import make_observer
 from kafkaproto.client.discovery import Discovery
@@ -197,19 +196,10 @@ async def _read_concurrently(
     node_ids: Collection[int], read: Callable[[int], Awaitable[T]]
 ) -> tuple[dict[int, T], list[ClientError]]:
     """Return the result of each node that could be read by id, and the errors of the others in the order of ids."""
-    results: dict[int, T] = {}
-    failures: dict[int, ClientError] = {}
-
-    async def read_one(node_id: int) -> None:
-        try:
-            results[node_id] = await read(node_id)
-        except ClientError as error:
-            failures[node_id] = error
-
-    async with trio.open_nursery() as nursery:
-        for node_id in node_ids:
-            nursery.start_soon(read_one, node_id)
-    return results, [failures[node_id] for node_id in sorted(failures)]
+    sorted_ids = sorted(node_ids)
+    outcomes = dict(zip(sorted_ids, await gather_outcomes(read, sorted_ids), strict=True))
+    results = {node_id: outcome for node_id, outcome in outcomes.items() if not isinstance(outcome, ClientError)}
+    return results, [outcome for outcome in outcomes.values() if isinstance(outcome, ClientError)]
 
 
 async def _read_node(connection: Connection, node_id: int, deadline: float) -> _NodeValues:

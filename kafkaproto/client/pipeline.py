@@ -111,15 +111,16 @@ class Pipeline:
             with trio.move_on_at(deadline) as timeout:
                 await acquire_promptly(self._receiving)
                 try:
-                    while self._received_count <= index:
+                    while True:
                         timeout.deadline = self._limit_wait(deadline)
                         frame = await self._read_frame(api)
+                        if self._received_count > index:
+                            return frame
                 except BaseException as error:
                     await self._fail(error, api)
                     raise
                 finally:
                     self._receiving.release()
-                return frame
             raise ConnectionLostError(self._address, api, TIMED_OUT)
         finally:
             await self._close_if_abandoned()

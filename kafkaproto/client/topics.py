@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from functools import partial
 
 from kafkaproto.client.config import format_value
-from kafkaproto.client.configs import redact_values, select_secret_names
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.errors import AdminError, ClientError, ConfigError
 from kafkaproto.client.item_calls import call_for_items, find_error, order_by_name
 from kafkaproto.client.listings import connect_for_metadata
+from kafkaproto.client.redaction import redact_messages, select_secret_names
 from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.topic_history import observe_log_end, resolve_rejected_retries
 from kafkaproto.client.topic_states import TopicState, judge_creation, judge_deletion, judge_growth
@@ -159,18 +158,13 @@ def _redact_error_messages(response: CreateTopicsResponse, topics: Mapping[str, 
     failures = [result for result in response.topics if result.error_message and result.name in topics]
     config_names = {name for result in failures for name in topics[result.name].configs}
     secret_names = select_secret_names(config_names, ConfigResourceType.TOPIC)
-    if not secret_names:
-        return
-
-    # An error of the whole request is repeated for each topic, and may quote a config of any of them.
-    secrets_by_message: defaultdict[str, set[str]] = defaultdict(set)
-    for result in failures:
-        configs = topics[result.name].configs
-        secrets = (format_value(value) for name, value in configs.items() if name in secret_names)
-        secrets_by_message[result.error_message or ""].update(secrets)
-    redacted = {message: redact_values(message, secrets) for message, secrets in secrets_by_message.items()}
-    for result in failures:
-        result.error_message = redacted[result.error_message or ""]
+    secrets = (
+        [format_value(value) for name, value in topics[result.name].configs.items() if name in secret_names]
+        for result in failures
+    )
+    messages = redact_messages([result.error_message or "" for result in failures], secrets)
+    for result, message in zip(failures, messages, strict=True):
+        result.error_message = message
 
 
 def _index_by_name(topics: Iterable[NewTopic | str]) -> dict[str, NewTopic]:

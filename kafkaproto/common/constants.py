@@ -16,6 +16,8 @@ CONSUMER_MESSAGES: Final = (SUBSCRIPTION, ASSIGNMENT)
 
 TOPIC_NAME_PATTERN: Final = r"[A-Za-z0-9._-]{1,249}"
 """The characters and the length that Kafka allows."""
+RECORDS_MAX: Final = 10_000
+"""The most metadata records that a controller writes for one request."""
 PARTITIONS_MAX: Final = 10_000
 """The most partitions that one request may create on a real controller."""
 

@@ -6,11 +6,10 @@ import ast
 import builtins
 import inspect
 import textwrap
-from collections.abc import Callable, Iterator
-from types import ModuleType
-from typing import Any
+from collections.abc import Iterator
+from functools import cache
 
-from kafkaproto.client.admin import AdminClient
+from kafkaproto.client import admin
 
 _MODULE_TEMPLATE = '''"""The admin client for programs {audience}.
 
@@ -53,33 +52,34 @@ def client_files() -> dict[str, str]:
 
 def _render_module(base: str, *, audience: str, example: str) -> str:
     """Render a client that derives from the class ``base`` of ``thread_bridge``."""
-    imports = {f"from kafkaproto.client.thread_bridge import {base}"}
+    imports = {f"from kafkaproto.client.thread_bridge import {base}", "from typing import cast, overload"}
     methods = ""
-    for method in _iter_public_methods():
-        definition = ast.parse(textwrap.dedent(inspect.getsource(method))).body[0]
-        assert isinstance(definition, ast.AsyncFunctionDef)
-        imports.update(_iter_imports(definition, inspect.unwrap(method).__globals__))
-        methods += _render_method(definition, is_blocking=base == "Blocking")
+    (client,) = ast.parse(inspect.getsource(admin.AdminClient)).body
+    assert isinstance(client, ast.ClassDef)
+    for definition in client.body:
+        if isinstance(definition, ast.AsyncFunctionDef) and not definition.name.startswith("_"):
+            imports.update(_iter_imports(definition))
+            methods += _render_method(definition, is_blocking=base == "Blocking")
     return _MODULE_TEMPLATE.format(
         base=base, audience=audience, example=example, imports="\n".join(sorted(imports)), methods=methods
     )
-
-
-def _iter_public_methods() -> Iterator[Callable[..., object]]:
-    for name, value in vars(AdminClient).items():
-        if not name.startswith("_") and inspect.iscoroutinefunction(value):
-            yield value
 
 
 def _render_method(definition: ast.AsyncFunctionDef, *, is_blocking: bool) -> str:
     """Render a method with the same signature and docstring, which runs the trio method in the client's thread."""
     assert definition.returns is not None
     _, *positional_parameters = definition.args.args
-    arguments = [f"self._admin.{definition.name}"]
+    method = f"self._admin.{definition.name}"
+    # The implementation of overloads returns Any, and its parameters match none of them.
+    arguments = [f'cast("Any", {method})' if ast.unparse(definition.returns) == "Any" else method]
     arguments += [parameter.arg for parameter in positional_parameters]
     arguments += [f"{parameter.arg}={parameter.arg}" for parameter in definition.args.kwonlyargs]
 
     keyword = "def" if is_blocking else "async def"
+    if "overload" in map(ast.unparse, definition.decorator_list):
+        signature = f"{definition.name}({ast.unparse(definition.args)}) -> {ast.unparse(definition.returns)}"
+        return f"\n    @overload\n    {keyword} {signature}: ...\n"
+
     await_prefix = "" if is_blocking else "await "
     docstring = textwrap.indent(f'"""{ast.get_docstring(definition)}\n"""', "        ")
     return _METHOD_TEMPLATE.format(
@@ -93,17 +93,23 @@ def _render_method(definition: ast.AsyncFunctionDef, *, is_blocking: bool) -> st
     )
 
 
-def _iter_imports(definition: ast.AsyncFunctionDef, module_globals: dict[str, Any]) -> Iterator[str]:
+def _iter_imports(definition: ast.AsyncFunctionDef) -> Iterator[str]:
     """Yield an import statement for each name in a method's annotations and keyword defaults."""
     _, *parameters = [*definition.args.args, *definition.args.kwonlyargs]
     expressions = [parameter.annotation for parameter in parameters]
     expressions += [definition.returns, *definition.args.kw_defaults]
     for expression in filter(None, expressions):
         for node in ast.walk(expression):
-            if not isinstance(node, ast.Name) or hasattr(builtins, node.id):
-                continue
-            value = module_globals[node.id]
-            if isinstance(value, ModuleType):
-                yield f"import {node.id}"
-            else:
-                yield f"from {value.__module__} import {node.id}"
+            if isinstance(node, ast.Name) and not hasattr(builtins, node.id):
+                yield _index_imports()[node.id]
+
+
+@cache
+def _index_imports() -> dict[str, str]:
+    """Return the statement by which the trio client's module imports each name."""
+    statements: dict[str, str] = {}
+    for node in ast.parse(inspect.getsource(admin)).body:
+        if isinstance(node, ast.Import | ast.ImportFrom):
+            source = f"from {node.module} " if isinstance(node, ast.ImportFrom) else ""
+            statements |= {alias.name: f"{source}import {alias.name}" for alias in node.names}
+    return statements

@@ -6,7 +6,7 @@ import argparse
 import re
 from pathlib import Path
 
-from kafkaproto.client.configs import ConfigChange
+from kafkaproto.client.config_views import ConfigChange
 from kafkaproto.common.config_syntax import CONFIG_NAME
 from kafkaproto.common.constants import ConfigOperation
 from kafkaproto.tools.kafka.property_files import read_properties

@@ -8,7 +8,7 @@ from typing import cast
 
 import trio
 
-from kafkaproto.client.configs import ConfigChange
+from kafkaproto.client.config_views import ConfigChange
 from kafkaproto.client.quotas import alter_client_quotas, describe_client_quotas
 from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.scram_credentials import (

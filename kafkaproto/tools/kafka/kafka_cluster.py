@@ -10,6 +10,7 @@ import argparse
 import sys
 from collections.abc import Awaitable, Callable, Iterator, Sequence
 from contextlib import contextmanager
+from functools import partial
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.arguments import ToolParser, int32
@@ -306,28 +307,16 @@ async def _list_endpoints(router: RequestRouter, arguments: argparse.Namespace) 
 
 
 async def _print_api_versions(router: RequestRouter, arguments: argparse.Namespace) -> int:
-    import trio
 
-    from kafkaproto.client import ClientError, Node, NodeApiVersions
     from kafkaproto.client.cluster import describe_cluster, read_api_versions
+    from kafkaproto.client.concurrency import gather_outcomes
     from kafkaproto.tools.kafka.cluster_text import api_versions_lines
 
     cluster = await describe_cluster(router)
-    results: dict[int, NodeApiVersions | ClientError] = {}
-
-    async def fetch_versions(node: Node) -> None:
-        try:
-            results[node.id] = await read_api_versions(router, node)
-        except ClientError as error:
-            results[node.id] = error
-
     # The requests run concurrently, so that a node that is down does not delay the others.
-    async with trio.open_nursery() as nursery:
-        for node in cluster.nodes:
-            nursery.start_soon(fetch_versions, node)
-
-    for node in cluster.nodes:
-        for line in api_versions_lines(node, results[node.id]):
+    outcomes = await gather_outcomes(partial(read_api_versions, router), cluster.nodes)
+    for node, outcome in zip(cluster.nodes, outcomes, strict=True):
+        for line in api_versions_lines(node, outcome):
             print(line)
     return SUCCESS
 

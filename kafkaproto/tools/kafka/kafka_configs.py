@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import argparse
 import sys
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING
 
 from kafkaproto.tools.kafka.config_arguments import (
@@ -27,7 +27,7 @@ from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, ToolError, client_arguments, load_config, run_tool, visible
 
 if TYPE_CHECKING:
-    from kafkaproto.client.configs import ConfigEntry, Resource
+    from kafkaproto.client.config_views import ConfigEntry, Resource
     from kafkaproto.client.router import RequestRouter
     from kafkaproto.common.constants import ConfigSource
 
@@ -44,6 +44,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     async def run() -> int:
         from kafkaproto.client.configs import alter_configs
+        from kafkaproto.client.item_calls import get_only_result
         from kafkaproto.client.router import RequestRouter
         from kafkaproto.tools.kafka.config_changes import config_changes
         from kafkaproto.tools.kafka.config_quotas import alter_quotas, describe_quotas
@@ -62,7 +63,7 @@ def main(argv: Sequence[str] | None = None) -> int:
             if entity_type in WITHOUT_CONFIGS:
                 await alter_quotas(router, entities, changes)
             else:
-                await alter_configs(router, _build_resource(entity_type, entity), changes)
+                get_only_result(await alter_configs(router, {_build_resource(entity_type, entity): changes}))
 
         subject = "config" if entity else "default config"
         print(f"Completed updating {subject} for {_describe_entity(entity_type, entity)}.")
@@ -72,7 +73,7 @@ def main(argv: Sequence[str] | None = None) -> int:
 
 
 def _build_resource(entity_type: str, entity: str) -> Resource:
-    from kafkaproto.client.configs import Resource
+    from kafkaproto.client.config_views import Resource
     from kafkaproto.common.constants import ConfigResourceType
 
     resource_types = {
@@ -96,6 +97,9 @@ async def _describe_configs(
     router: RequestRouter, arguments: argparse.Namespace, entity_type: str, entity: str | None
 ) -> None:
     """Print the configs of one entity, or of all entities of the type if ``entity`` is ``None``."""
+    from kafkaproto.client.configs import describe_configs
+    from kafkaproto.client.errors import ClientError
+
     if entity is None:
         names = list(await _list_entities(router, entity_type))
         if entity_type == BROKERS:
@@ -108,14 +112,24 @@ async def _describe_configs(
         print(f"The {entity_type.removesuffix('s')} '{entity}' doesn't exist and doesn't have dynamic config.")
         return
 
-    for name in names:
-        await _print_configs(router, entity_type, name, show_all=arguments.all)
+    resources = [_build_resource(entity_type, name) for name in names]
+    results: Mapping[Resource, Sequence[ConfigEntry] | ClientError]
+    try:
+        results = await describe_configs(router, resources)
+    except ClientError as error:
+        results = dict.fromkeys(resources, error)
+    for resource in resources:
+        _print_configs(entity_type, resource, results[resource], show_all=arguments.all)
 
 
-async def _print_configs(router: RequestRouter, entity_type: str, entity: str, *, show_all: bool) -> None:
-    """Print a heading and the entity's dynamic configs, or with ``show_all`` all of its configs."""
-    from kafkaproto.client.configs import describe_configs
+def _print_configs(
+    entity_type: str, resource: Resource, entries: Sequence[ConfigEntry] | Exception, *, show_all: bool
+) -> None:
+    """Print a heading and the entity's dynamic configs, or with ``show_all`` all of its configs.
 
+    As in Kafka's tool, the heading of an entity precedes its error.
+    """
+    entity = resource.name
     if not entity:
         scope = "Default"
     elif show_all:
@@ -123,10 +137,11 @@ async def _print_configs(router: RequestRouter, entity_type: str, entity: str, *
     else:
         scope = "Dynamic"
     print(f"{scope} configs for {_describe_entity(entity_type, entity)} are:")
+    if isinstance(entries, Exception):
+        raise entries
 
-    resource = _build_resource(entity_type, entity)
     dynamic_source = _get_dynamic_source(entity_type, entity)
-    for entry in await describe_configs(router, resource):
+    for entry in entries:
         if show_all or entry.source is dynamic_source:
             print(entry_line(resource, entry))
 

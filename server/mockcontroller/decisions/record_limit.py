@@ -10,13 +10,13 @@ import logging
 from collections.abc import Iterable
 from itertools import accumulate
 
+from kafkaproto.common.constants import RECORDS_MAX
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 
 logger = logging.getLogger("mockcontroller.handlers")
 
-RECORDS_MAX = 10_000
 TOO_MANY_RECORDS = (ErrorCode.POLICY_VIOLATION, f"one request may write at most {RECORDS_MAX} records")
 """The error code and message for a request that exceeds the limit."""
 EXCESS_ITEM = (ErrorCode.UNKNOWN_SERVER_ERROR, None)

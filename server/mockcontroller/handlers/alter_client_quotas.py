@@ -15,6 +15,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterator, Mapping
 
+from kafkaproto.common.constants import RECORDS_MAX
 from kafkaproto.kraft.controller_rules.release_changes import REJECTS_NON_FINITE_QUOTAS
 from kafkaproto.kraft.metadata.java_hash import hash_string, sort_by_hash
 from kafkaproto.kraft.metadata.quota_order import EntityKey, hash_entity
@@ -31,7 +32,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
+from mockcontroller.decisions.record_limit import TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import error_response

@@ -19,6 +19,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from kafkaproto.common.constants import RECORDS_MAX
 from kafkaproto.messages import AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse, PartitionRecord
 from kafkaproto.messages.alter_partition_reassignments_response import (
     ReassignablePartitionResponse,
@@ -37,7 +38,7 @@ from mockcontroller.decisions.partitions.change_builder import (
 )
 from mockcontroller.decisions.partitions.events import PartitionChanges, find_partition
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
-from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import build_timeout_response

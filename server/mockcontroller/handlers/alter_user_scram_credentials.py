@@ -18,6 +18,7 @@ The log stores only the keys that are derived from the salted password, never th
 
 from __future__ import annotations
 
+from kafkaproto.common.constants import RECORDS_MAX
 from kafkaproto.messages import (
     AlterUserScramCredentialsRequest,
     AlterUserScramCredentialsResponse,
@@ -32,7 +33,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.levels import SCRAM_LEVEL
 from kafkaproto.protocol.scram import HASHES, ITERATIONS, ScramKeys
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import error_response

@@ -24,7 +24,7 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import RECORDS_MAX, AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.common.uuids import random_uuid
 from kafkaproto.kraft.controller_rules.acl_hosts import parse_range
 from kafkaproto.kraft.controller_rules.authorizer import FIRST_RELEASE_WITH_HOST_RANGES
@@ -39,7 +39,6 @@ from kafkaproto.protocol.levels import HOST_RANGES_LEVEL
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.acl_codes import normalize_code
-from mockcontroller.decisions.record_limit import RECORDS_MAX
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.errors import error_response

@@ -26,7 +26,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Sequence
 
-from kafkaproto.common.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import RECORDS_MAX, AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import CreatePartitionsRequest, CreatePartitionsResponse
 from kafkaproto.messages.base import Message
@@ -37,7 +37,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
-from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext

@@ -34,6 +34,7 @@ from typing import NamedTuple
 from kafkaproto.common.constants import (
     METADATA_TOPIC,
     PARTITIONS_MAX,
+    RECORDS_MAX,
     AclOperation,
     AclResourceType,
     ConfigResourceType,
@@ -51,7 +52,7 @@ from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.configs.changes import build_clear_elr_records
 from mockcontroller.decisions.configs.value_checks import check_values
 from mockcontroller.decisions.partitions.replica_placement import ReplicaPlacer
-from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
+from mockcontroller.decisions.record_limit import TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 import uuid
 
-from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
+from kafkaproto.common.constants import RECORDS_MAX, AclOperation, AclPermission, AclResourceType, PatternType
 from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
 from kafkaproto.kraft.metadata.acls import Acl
 from kafkaproto.kraft.metadata.log import PendingBatch
@@ -25,7 +25,6 @@ from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, Del
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions import acl_codes
-from mockcontroller.decisions.record_limit import RECORDS_MAX
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext

@@ -23,7 +23,7 @@ from collections import Counter
 from collections.abc import Hashable, Iterable
 from typing import NamedTuple
 
-from kafkaproto.common.constants import AclOperation, AclResourceType
+from kafkaproto.common.constants import RECORDS_MAX, AclOperation, AclResourceType
 from kafkaproto.kraft.metadata.acls import AclPattern
 from kafkaproto.messages import DeleteTopicsRequest, DeleteTopicsResponse, RemoveTopicRecord
 from kafkaproto.messages.base import ZERO_UUID
@@ -31,7 +31,7 @@ from kafkaproto.messages.delete_topics_response import DeletableTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.broker_records import data_batch
-from mockcontroller.decisions.record_limit import EXCESS_ITEM, RECORDS_MAX, log_excess
+from mockcontroller.decisions.record_limit import EXCESS_ITEM, log_excess
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import Rejection
 from mockcontroller.exchange.requests import RequestContext

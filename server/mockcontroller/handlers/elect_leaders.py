@@ -18,6 +18,7 @@ from collections.abc import Iterator
 from itertools import islice
 from typing import NamedTuple
 
+from kafkaproto.common.constants import RECORDS_MAX
 from kafkaproto.messages import ElectLeadersRequest, ElectLeadersResponse
 from kafkaproto.messages.base import Message
 from kafkaproto.messages.elect_leaders_response import PartitionResult, ReplicaElectionResult
@@ -27,7 +28,7 @@ from mockcontroller.decisions.broker_records import data_batch
 from mockcontroller.decisions.partitions.bulk_changes import write_batches
 from mockcontroller.decisions.partitions.change_builder import NO_LEADER, Election, PartitionChange
 from mockcontroller.decisions.partitions.events import BATCH_SIZE, PartitionChanges, find_partition
-from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS, exceeds_record_limit
+from mockcontroller.decisions.record_limit import TOO_MANY_RECORDS, exceeds_record_limit
 from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import build_timeout_response, error_response

@@ -122,7 +122,7 @@ def test_constructor_requires_exactly_one_valid_bootstrap_argument() -> None:
             "changes['k']: expected str or int or float or bool or None, got bytes",
         ),
         ("update_features", [{"metadata.version": "4.4"}], "updates['metadata.version']: expected int, got str"),
-        ("describe_configs", [None], "resource: expected Resource or str, got None"),
+        ("describe_configs", [None], "resource: expected Resource or str or an iterable of Resource or str, got None"),
         ("describe_configs", [Resource(AclOperation.ALL, "a")], "resource.type: expected ConfigResourceType (TOPIC, "),
         ("unregister_broker", [True], "broker_id: expected int, got bool"),
         ("api_versions", ["3000"], "node: expected Node or int, got str"),

@@ -6,7 +6,7 @@
 import pytest
 
 from kafkaproto.client import ConfigChange, ConfigResourceType, ProtocolError
-from kafkaproto.client.configs import redact_values, select_secret_names
+from kafkaproto.client.redaction import redact_values, select_secret_names
 from kafkaproto.messages import DescribeConfigsResponse, IncrementalAlterConfigsResponse
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.secrets import HIDDEN
@@ -31,11 +31,11 @@ def test_redaction_hides_overlapping_secrets_and_keeps_other_values():
 async def test_describe_configs_v1_response_without_the_resource_is_a_protocol_error(cluster):
     cluster.endpoints[LEADER].apis[ApiKey.DESCRIBE_CONFIGS] = (0, 1)
     cluster.script(LEADER, ApiKey.DESCRIBE_CONFIGS, DescribeConfigsResponse())
-    with pytest.raises(ProtocolError, match="no result for the resource"):
+    with pytest.raises(ProtocolError, match="no result for an item"):
         await cluster.make_client(LEADER).describe_configs("orders")
 
 
 async def test_alter_configs_response_without_the_resource_is_a_protocol_error(cluster):
     cluster.script(LEADER, ApiKey.INCREMENTAL_ALTER_CONFIGS, IncrementalAlterConfigsResponse())
-    with pytest.raises(ProtocolError, match="no result for the resource"):
+    with pytest.raises(ProtocolError, match="no result for an item"):
         await cluster.make_client(LEADER).alter_configs("orders", {"retention.ms": 1000})

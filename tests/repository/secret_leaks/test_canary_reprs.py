@@ -12,7 +12,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.client import ClientConfig
-from kafkaproto.client.configs import ConfigChange, ConfigEntry, Synonym
+from kafkaproto.client.config_views import ConfigChange, ConfigEntry, Synonym
 from kafkaproto.common.constants import ConfigSource
 from kafkaproto.tools.kafka.node_properties import NodeProperties
 from tests.support.codec.canary import CANARY, SECRET_NAMES, leaks

@@ -26,7 +26,13 @@ from collections import Counter
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, AclOperation, AclResourceType, ConfigResourceType
+from kafkaproto.common.constants import (
+    MIN_INSYNC_REPLICAS,
+    RECORDS_MAX,
+    AclOperation,
+    AclResourceType,
+    ConfigResourceType,
+)
 from kafkaproto.config.values import whole_number
 from kafkaproto.kraft.controller_rules.release_changes import (
     GROUP_CONFIGS,
@@ -43,7 +49,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import ELIGIBLE_LEADER_REPLICAS_VERSION, is_since
 from mockcontroller.decisions.configs.cordons import check_cordon_change
 from mockcontroller.decisions.configs.value_checks import check_values
-from mockcontroller.decisions.record_limit import RECORDS_MAX, TOO_MANY_RECORDS
+from mockcontroller.decisions.record_limit import TOO_MANY_RECORDS
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError, Rejection
 from mockcontroller.exchange.requests import RequestContext
