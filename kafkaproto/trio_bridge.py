@@ -6,16 +6,54 @@ The blocking and asyncio admin clients run the client for trio in this way, and 
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from concurrent.futures import Future
+from concurrent.futures import CancelledError, Future
 from contextlib import AbstractAsyncContextManager, nullcontext, suppress
-from threading import Thread
-from typing import TypeVar
+from threading import Lock, Thread
+from typing import Generic, TypeVar
 
 import trio
 
 from kafkaproto.common.event_loops import unwrap_exception_group
 
 T = TypeVar("T")
+
+
+class BridgedTask(Generic[T]):
+    """An async function that runs in trio, and whose result another thread waits for.
+
+    ``on_end`` is called in trio's thread, also if the task is cancelled. A ``concurrent.futures.Future`` would do the
+    same work, but is a large part of the time of a small admin call.
+    """
+
+    def __init__(self, function: Callable[[], Awaitable[T]], on_end: Callable[[], object] | None = None) -> None:
+        self.scope = trio.CancelScope()
+        self._function = function
+        self._on_end = on_end
+        self._results: list[T] = []
+        self._error: Exception | None = None
+        self._running = Lock()
+        self._running.acquire()
+
+    async def run(self) -> None:
+        """Call the function, and keep its result or error."""
+        try:
+            with self.scope:
+                self._results.append(await self._function())
+        except Exception as error:
+            self._error = error
+        finally:
+            self._running.release()
+            if self._on_end is not None:
+                self._on_end()
+
+    def wait(self) -> T:
+        """Block until the task has ended, and return its result. Raises ``CancelledError`` if it was cancelled."""
+        with self._running:
+            if self._error is not None:
+                raise self._error
+            if not self._results:
+                raise CancelledError
+            return self._results[0]
 
 
 class TrioBridge:
@@ -42,26 +80,9 @@ class TrioBridge:
             return function()
         return result.result()
 
-    def start(self, function: Callable[[], Awaitable[T]]) -> Future[T]:
-        """Start a task in the run. Cancelling the future cancels the task, and the end of the run cancels both."""
-        future: Future[T] = Future()
-        scope = trio.CancelScope()
-
-        async def run_task() -> None:
-            try:
-                with scope:
-                    result = await function()
-                    if future.set_running_or_notify_cancel():
-                        future.set_result(result)
-            except Exception as error:
-                if future.set_running_or_notify_cancel():
-                    future.set_exception(error)
-            finally:
-                future.cancel()
-
-        future.add_done_callback(lambda _: self.cancel(scope) if future.cancelled() else None)
-        self._token.run_sync_soon(self.nursery.start_soon, run_task)
-        return future
+    def start(self, task: BridgedTask[T]) -> None:
+        """Start a task in the nursery, which must still be open."""
+        self._token.run_sync_soon(self.nursery.start_soon, task.run)
 
     def cancel(self, scope: trio.CancelScope) -> None:
         """Cancel a scope of the run, without waiting for its tasks."""

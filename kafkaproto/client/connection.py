@@ -118,8 +118,8 @@ class Connection:
             response = await self._call(request, self._handshake_version, ApiVersionsResponse, deadline, is_read=True)
             return await self._record_versions(response)
 
-        await self._take_turn(deadline, must_be_idle=True)
         try:
+            await self._take_turn(deadline, must_be_idle=True)
             versions = await self._record_versions(await self._negotiate_versions(deadline))
             await self._authenticate(deadline, is_repeat=False)
         finally:
@@ -235,34 +235,28 @@ class Connection:
         """Send a message in its turn, and return its response."""
         try:
             await self._take_turn(deadline, must_be_idle=not is_read)
-            try:
-                if not is_read:
-                    return await self._exchange(message, version, answer, deadline)
-                index = await self._send(message, version, deadline)
-            finally:
-                self._pipeline.end_turn()
-            return await self._receive(index, message, version, answer, deadline)
+            return await self._exchange(message, version, answer, deadline, is_read=is_read)
         finally:
+            self._pipeline.end_turn()
             if self._is_retired:
                 await self.retire()
 
     async def _take_turn(self, deadline: float, *, must_be_idle: bool) -> None:
-        """Take the turn to send, once the connection is not throttled and its session is valid."""
+        """Take the turn to send, once the connection is not throttled and its session is valid.
+
+        The caller ends the turn, also after an error.
+        """
         pipeline = self._pipeline
         while True:
             await pipeline.take_turn()
-            try:
-                if must_be_idle or self._is_retired or trio.current_time() >= self._reauthenticate_at:
-                    await pipeline.wait_for_responses()
-                    if self._is_retired:
-                        await self.aclose()
-                    if not self.is_throttled and trio.current_time() >= self._reauthenticate_at:
-                        await self._authenticate(deadline, is_repeat=True)
-                if not self.is_throttled:
-                    return
-            except BaseException:
-                pipeline.end_turn()
-                raise
+            if must_be_idle or self._is_retired or trio.current_time() >= self._reauthenticate_at:
+                await pipeline.wait_for_responses()
+                if self._is_retired:
+                    await self.aclose()
+                if not self.is_throttled and trio.current_time() >= self._reauthenticate_at:
+                    await self._authenticate(deadline, is_repeat=True)
+            if not self.is_throttled:
+                return
             # The turn is free meanwhile, since another task may have an earlier deadline.
             pipeline.end_turn()
             await trio.sleep_until(min(pipeline.throttled_until, deadline))
@@ -301,47 +295,35 @@ class Connection:
             # The server counts from the arrival of the handshake, which was no later than now.
             self._may_reauthenticate_at = trio.current_time() + reauthentication.MIN_INTERVAL_S
 
-    async def _exchange(self, message: Message, version: int, answer: type[R], deadline: float) -> R:
-        """Send a message, and return its response. The caller holds the turn of an idle connection."""
+    async def _exchange(
+        self, message: Message, version: int, answer: type[R], deadline: float, *, is_read: bool = False
+    ) -> R:
+        """Send a message, and return its response. The caller holds the turn."""
+        api_key = message.schema().api_key
+        assert api_key is not None
+        api = message.NAME.removesuffix("Request")
         if self.closed:
             raise ConnectionClosedError(self.address)
-        try:
-            index = await self._send(message, version, deadline)
-            return await self._receive(index, message, version, answer, deadline)
-        except ConnectionClosedError as error:
-            # Unlike a read, this request must not be repeated as if it had never been sent.
-            raise ConnectionLostError(self.address, _name_api(message), error.reason) from error
 
-    async def _send(self, message: Message, version: int, deadline: float) -> int:
-        """Send a message, and return its index in the pipeline. The caller holds the turn."""
-        api = _name_api(message)
         correlation_id = self._pipeline.sent_count % _CORRELATION_ID_LIMIT
         # Encoded before anything is sent, so that a message which can't be encoded leaves the connection usable.
         try:
-            frame = self._schema_set.encode_request(
+            request_frame = self._schema_set.encode_request(
                 message, version, correlation_id=correlation_id, client_id=self._config.client_id
             )
         except EncodeError as error:
             raise ConfigError(error.path, f"{api} can't be sent: {error.reason}") from error
-        # A cancellation within the send would close the connection.
-        await trio.lowlevel.checkpoint_if_cancelled()
         record_request(message)
-        return await self._pipeline.send(frame, api, deadline)
 
-    async def _receive(self, index: int, message: Message, version: int, answer: type[R], deadline: float) -> R:
-        """Return the response to the message that has this index in the pipeline."""
-        api = _name_api(message)
-        api_key = message.schema().api_key
-        assert api_key is not None
         try:
-            frame = await self._pipeline.receive(index, api, deadline)
+            frame = await self._pipeline.exchange(request_frame, api, deadline, is_read=is_read)
         except ConnectionLostError as error:
-            if error.reason == TIMED_OUT and trio.current_time() < self._pipeline.throttled_until:
-                # This is a read, which the node holds because of the response to an earlier one.
+            if is_read and error.reason == TIMED_OUT and trio.current_time() < self._pipeline.throttled_until:
+                # The node holds this request because of the response to an earlier one.
                 raise self._build_throttled_error() from None
             raise
         try:
-            response = self._decode(frame, api_key, version, index % _CORRELATION_ID_LIMIT, api, answer)
+            response = self._decode(frame, api_key, version, correlation_id, api, answer)
         except ProtocolError as error:
             error.api = api
             await self.aclose()
@@ -434,10 +416,6 @@ def _peek_error_code(frame: bytes) -> int:
     """Return the error code of an ApiVersions response, which follows the correlation id in every version."""
     start = LENGTH_BYTES + CORRELATION_BYTES
     return int.from_bytes(frame[start : start + _ERROR_CODE_BYTES], "big", signed=True)
-
-
-def _name_api(request: Message) -> str:
-    return request.NAME.removesuffix("Request")
 
 
 def _build_api_versions(version: int) -> ApiVersionsRequest:

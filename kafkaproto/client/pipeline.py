@@ -51,6 +51,7 @@ class Pipeline:
         self._max_frame_bytes = config.max_frame_bytes
         self._request_timeout_s = config.request_timeout_ms / 1000
         self._turn = trio.StrictFIFOLock()
+        self._sender: trio.lowlevel.Task | None = None
         self._receiving = trio.StrictFIFOLock()
         self._received_count = 0
         self._buffer = bytearray()
@@ -77,10 +78,13 @@ class Pipeline:
     async def take_turn(self) -> None:
         """Wait until no other task is sending."""
         await acquire_promptly(self._turn)
+        self._sender = trio.lowlevel.current_task()
 
     def end_turn(self) -> None:
-        """Let the next task send."""
-        self._turn.release()
+        """Let the next task send, unless `exchange` has already done so."""
+        if self._sender is trio.lowlevel.current_task():
+            self._sender = None
+            self._turn.release()
 
     async def wait_for_responses(self) -> None:
         """Wait until every request has its response, or the connection is closed. The caller holds the turn."""
@@ -91,39 +95,60 @@ class Pipeline:
             finally:
                 await self._close_if_abandoned()
 
-    async def send(self, frame: bytes, api: str, deadline: float) -> int:
-        """Send a request frame, and return its index for `receive`. The caller holds the turn."""
-        if self.closed:
-            raise ConnectionClosedError(self._address)
+    async def exchange(self, frame: bytes, api: str, deadline: float, *, is_read: bool) -> bytes:
+        """Send a request frame, and return the frame of its response.
+
+        The caller holds the turn. For a read, the turn ends as soon as the frame is sent. If another task closes the
+        connection meanwhile, a read raises ``ConnectionClosedError``, and any other request ``ConnectionLostError``.
+        """
+        with trio.CancelScope(deadline=self._limit_wait(deadline)) as scope:
+            try:
+                index = await self._send(frame)
+                if is_read:
+                    self.end_turn()
+                return await self._receive(index, api, scope, deadline)
+            except (trio.BrokenResourceError, trio.ClosedResourceError) as error:
+                # A closed stream, unlike a broken one, is the work of another task.
+                if is_read and isinstance(error, trio.ClosedResourceError):
+                    raise ConnectionClosedError(self._address) from error
+                raise_refusal(error, self._address)
+                raise ConnectionLostError(self._address, api, _describe_broken_stream(error)) from error
+            finally:
+                await self._close_if_abandoned()
+        raise ConnectionLostError(self._address, api, TIMED_OUT)
+
+    async def _send(self, frame: bytes) -> int:
+        """Send a frame, and return the index of its request."""
         try:
-            with trio.fail_at(self._limit_wait(deadline)):
-                await self._stream.send_all(frame)
-        except BaseException as error:
+            await self._stream.send_all(frame)
+        except BaseException:
             # A part of the frame may have been sent.
-            await self._fail(error, api)
+            await self.aclose()
             raise
         self.sent_count += 1
         return self.sent_count - 1
 
-    async def receive(self, index: int, api: str, deadline: float) -> bytes:
-        """Return the response frame of a request. No checkpoint may lie between the end of the turn and this call."""
+    async def _receive(self, index: int, api: str, scope: trio.CancelScope, deadline: float) -> bytes:
+        """Queue up without a checkpoint, and return the response to the request that has this index."""
+        if self._receiving.locked():
+            # The request timeout begins only when the node has responded to the earlier requests.
+            scope.deadline = deadline
+            await self._receiving.acquire()
+            scope.deadline = self._limit_wait(deadline)
+        else:
+            self._receiving.acquire_nowait()
+
         try:
-            with trio.move_on_at(deadline) as timeout:
-                await acquire_promptly(self._receiving)
-                try:
-                    while True:
-                        timeout.deadline = self._limit_wait(deadline)
-                        frame = await self._read_frame(api)
-                        if self._received_count > index:
-                            return frame
-                except BaseException as error:
-                    await self._fail(error, api)
-                    raise
-                finally:
-                    self._receiving.release()
-            raise ConnectionLostError(self._address, api, TIMED_OUT)
+            frame = await self._read_frame(api)
+            while self._received_count <= index:
+                scope.deadline = self._limit_wait(deadline)
+                frame = await self._read_frame(api)
+        except BaseException:
+            await self.aclose()
+            raise
         finally:
-            await self._close_if_abandoned()
+            self._receiving.release()
+        return frame
 
     def _limit_wait(self, deadline: float) -> float:
         """Return the time by which the node must have taken a request, or sent its next response."""
@@ -133,22 +158,10 @@ class Pipeline:
         if self._received_count < self.sent_count and not self._receiving.locked() and not self.closed:
             await self.aclose()
 
-    async def _fail(self, error: BaseException, api: str) -> None:
-        """Close the stream after an error. If the error is the stream's own, raise the client's error for it."""
-        was_closed = self.closed
-        await self.aclose()
-        if isinstance(error, trio.TooSlowError):
-            raise ConnectionLostError(self._address, api, TIMED_OUT) from None
-        if isinstance(error, trio.BrokenResourceError | trio.ClosedResourceError):
-            if was_closed:
-                raise ConnectionClosedError(self._address) from error
-            raise_refusal(error, self._address)
-            raise ConnectionLostError(self._address, api, _describe_broken_stream(error)) from error
-
     async def _read_frame(self, api: str) -> bytes:
         """Return the next frame with its length prefix."""
         if self.closed:
-            raise ConnectionClosedError(self._address)
+            raise trio.ClosedResourceError
         buffer = self._buffer
         while len(buffer) < LENGTH_BYTES:
             await self._read_more(api)

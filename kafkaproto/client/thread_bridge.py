@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Awaitable, Callable, Iterable
-from concurrent.futures import Future
+from concurrent.futures import CancelledError
+from contextlib import suppress
 from functools import partial
 from threading import Lock
 from typing import ParamSpec, Self, TypeVar
@@ -17,7 +18,7 @@ from kafkaproto.client.admin import AdminClient
 from kafkaproto.client.config import ClientConfig, Settings
 from kafkaproto.client.errors import ClientError
 from kafkaproto.protocol.addresses import Address
-from kafkaproto.trio_bridge import TrioThread
+from kafkaproto.trio_bridge import BridgedTask, TrioBridge, TrioThread
 
 P = ParamSpec("P")
 T = TypeVar("T")
@@ -46,12 +47,13 @@ class ThreadBridge:
         self._trio_thread: TrioThread | None = None
         self._lock = Lock()
 
-    def _start_call(self, call: Callable[[], Awaitable[T]]) -> Future[T]:
-        """Start a call. Cancelling the future cancels the call."""
+    def _start_task(self, task: BridgedTask[T]) -> TrioBridge:
+        """Start a call, and return the bridge through which it can be cancelled."""
         with self._lock:
             if self._trio_thread is None:
                 self._trio_thread = TrioThread("kafkaproto.client", self._admin)
-            return self._trio_thread.bridge.start(call)
+            self._trio_thread.bridge.start(task)
+            return self._trio_thread.bridge
 
     def _stop_thread(self) -> None:
         """Cancel all calls, close the connections, and wait for the thread to end."""
@@ -77,12 +79,14 @@ class Blocking(ThreadBridge):
 
     def _do(self, call: Callable[P, Awaitable[T]], *args: P.args, **kwargs: P.kwargs) -> T:
         """Run a call in the background thread, and block until it returns."""
-        future = self._start_call(partial(call, *args, **kwargs))
+        task = BridgedTask(partial(call, *args, **kwargs))
+        bridge = self._start_task(task)
         try:
-            return future.result()
-        finally:
+            return task.wait()
+        except BaseException:
             # This has an effect only if the wait was interrupted.
-            future.cancel()
+            bridge.cancel(task.scope)
+            raise
 
 
 class Asyncio(ThreadBridge):
@@ -102,4 +106,25 @@ class Asyncio(ThreadBridge):
         """Run a call in the background thread, and await its result."""
         # Without a loop this must fail first, since nothing could await or cancel the call.
         loop = asyncio.get_running_loop()
-        return await asyncio.wrap_future(self._start_call(partial(call, *args, **kwargs)), loop=loop)
+        ended: asyncio.Future[None] = loop.create_future()
+
+        def set_ended() -> None:
+            if not ended.cancelled():
+                ended.set_result(None)
+
+        def wake_loop() -> None:
+            # The loop may have been closed during the call.
+            with suppress(RuntimeError):
+                loop.call_soon_threadsafe(set_ended)
+
+        task = BridgedTask(partial(call, *args, **kwargs), wake_loop)
+        bridge = self._start_task(task)
+        try:
+            await ended
+            return task.wait()
+        except asyncio.CancelledError:
+            bridge.cancel(task.scope)
+            raise
+        except CancelledError:
+            # The client was closed during the call.
+            raise asyncio.CancelledError from None

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Mapping
-from concurrent.futures import Future
+from concurrent.futures import CancelledError
 from typing import TypeVar
 
 import trio
 
+from kafkaproto.trio_bridge import BridgedTask
 from mockcontroller.embedded.handle import _AsyncHandle, _SyncHandle
 
 T = TypeVar("T")
@@ -155,16 +156,9 @@ class _SyncNodeControl(_SyncHandle):
 
     def _run_task(self, function: Callable[[], Awaitable[T]]) -> T:
         """Run an async function in the cluster's nursery, and block until it returns."""
-        result: Future[T] = Future()
-
-        async def run() -> None:
-            try:
-                result.set_result(await function())
-            except trio.Cancelled:
-                result.set_exception(trio.RunFinishedError("the cluster has ended"))
-                raise
-            except Exception as error:
-                result.set_exception(error)
-
-        self._portal(lambda: self._cluster.nursery.start_soon(run))
-        return result.result()
+        task = BridgedTask(function)
+        self._portal(lambda: self._cluster.nursery.start_soon(task.run))
+        try:
+            return task.wait()
+        except CancelledError:
+            raise trio.RunFinishedError("the cluster has ended") from None

@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from functools import partial
 from typing import Protocol, TypeVar
 
-from kafkaproto.trio_bridge import TrioBridge, TrioThread
+from kafkaproto.trio_bridge import BridgedTask, TrioBridge, TrioThread
 
 T = TypeVar("T")
 
@@ -27,9 +27,10 @@ def run_in_thread(start: Callable[[TrioBridge], Awaitable[T]]) -> Iterator[T]:
     """
     thread = TrioThread("mock-controller")
     try:
-        started = thread.bridge.start(partial(start, thread.bridge))
+        starting = BridgedTask(partial(start, thread.bridge))
+        thread.bridge.start(starting)
         # A start of real nodes takes seconds, in which Ctrl-C must end it too.
-        yield started.result()
+        yield starting.wait()
     except CancelledError:
         # A task that fails during the start cancels it.
         thread.stop()
