@@ -26,6 +26,7 @@ from tests.bench import (
     explain_usage,
     gates,
     inspection,
+    network,
     peers,
     planner,
     proxy,
@@ -46,6 +47,7 @@ _PARTS = (
     "codec",
     record_batches.PART,
     admin_client.PART,
+    network.PART,
     "start",
     "server",
     "clusters",
@@ -81,6 +83,7 @@ def main() -> int:
     more_targets = (
         *record_batches.TARGETS,
         *admin_client.TARGETS,
+        *network.TARGETS,
         *inspection.TARGETS,
         *explain_usage.TARGETS,
         *planner.TARGETS,
@@ -114,6 +117,8 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from record_batches.measure_rows(rounds)
     if admin_client.PART in parts:
         yield from admin_client.measure_rows()
+    if network.PART in parts:
+        yield from network.measure_rows()
     if "start" in parts:
         yield from starting.measure_rows()
         yield from compilation.measure_rows()

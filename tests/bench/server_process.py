@@ -44,9 +44,13 @@ class Server:
     def controller_address(self):
         return self._addresses["bootstrap_controller"]
 
-    def connect_to_broker(self):
+    @property
+    def broker_address(self):
         # kfake reports its only listener as bootstrap_controller.
-        return _connect(self._addresses.get("bootstrap_server", self.controller_address))
+        return self._addresses.get("bootstrap_server", self.controller_address)
+
+    def connect_to_broker(self):
+        return _connect(self.broker_address)
 
     def connect_to_controller(self):
         return _connect(self.controller_address)
