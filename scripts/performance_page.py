@@ -24,6 +24,9 @@ _CODEC_CASES = {
     "e": "Batch of 1,000 records",
 }
 _CODEC_BASELINES = ("kio", "kafka-python", "Java, warm")
+_NETWORK_TABLES = (("confluent-kafka", "aiokafka"), ("Kafka's tool",), ("30 topics",))
+"""The baselines of the client's calls, of the equivalents of Kafka's tools, and of ``kafka-upgrade``."""
+_NETWORK_LIMIT = "the limit"
 _JOB_TITLES = {"start": "Start until ready, wall time", "cluster": "One of 1,000 control port clusters, wall time"}
 
 
@@ -48,6 +51,7 @@ def render_performance_page() -> str:
         f"The {memory['what']} is {_format_quantity(memory, 'own')}.",
         "## Inspection tools",
         _render_comparisons(_select(rows, operation="inspection")),
+        *_render_network(_select(rows, operation="network")),
     ]
     return replace_generated_part(PERFORMANCE_PAGE, "\n\n".join(map(str.strip, blocks)) + "\n")
 
@@ -83,6 +87,22 @@ def _render_large_cluster(rows: Sequence[_Row]) -> str:
         smaller = "" if row["against"] == "loading" else _format_quantity(row, "yardstick")
         lines.append([_name_job(row), _format_quantity(row, "own"), smaller])
     return render_table(["Job", "Time", "Time with 20,000 partitions"], lines)
+
+
+def _render_network(rows: Sequence[_Row]) -> Iterator[str]:
+    """Yield the section on the part ``network`` if it was measured, with a column for each baseline."""
+    if not rows:
+        return
+    yield "## Over a network"
+    yield "[The method](../dev/benchmarks.md#over-a-network) describes the relay, the cluster and the limits."
+    for baselines in _NETWORK_TABLES:
+        lines = []
+        for case in dict.fromkeys(row["case"] for row in rows if row["against"] in baselines):
+            measured = _select(rows, case=case)
+            results = {row["against"]: _format_quantity(row, "yardstick") for row in measured}
+            cells = [results.get(name, "") for name in (*baselines, _NETWORK_LIMIT)]
+            lines.append([case, _format_quantity(measured[0], "own"), *cells])
+        yield render_table(["Job", "Result", *baselines, "Limit"], lines)
 
 
 def _name_job(row: _Row) -> str:
