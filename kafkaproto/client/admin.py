@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import Any, Protocol, Self, overload
+from typing import Protocol, Self, overload
 
 from kafkaproto.client import acls as acl_calls
 from kafkaproto.client import cluster, configs, features, listings, quorum, quotas, scram_credentials, unregistration
@@ -294,7 +294,9 @@ class AdminClient:
     async def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
 
     @check_arguments
-    async def describe_configs(self, resource: Resource | str | Iterable[Resource | str]) -> Any:
+    async def describe_configs(
+        self, resource: Resource | str | Iterable[K]
+    ) -> Sequence[ConfigEntry] | Mapping[K, Sequence[ConfigEntry] | ClientError]:
         """Return all configs of a resource, ordered by name, or those of each resource in a list.
 
         A string is the name of a topic. The errors are ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST
@@ -324,7 +326,7 @@ class AdminClient:
         changes: Changes | None = None,
         *,
         validate_only: bool = False,
-    ) -> Any:
+    ) -> Mapping[K, ClientError | None] | None:
         """Apply changes to the configs of a resource atomically, or to those of each resource in a mapping.
 
         A string is the name of a topic. The changes are a list of ``ConfigChange``, or a mapping that sets its values

@@ -9,8 +9,8 @@ Written by ``make generate`` from the client for trio, `kafkaproto.client.AdminC
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
-from typing import Any, cast, overload
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping, Sequence
+from typing import cast, overload
 
 from kafkaproto.client.acl_views import AclBinding, AclBindingFilter
 from kafkaproto.client.config_views import ConfigEntry, Resource
@@ -221,7 +221,9 @@ class AdminClient(Blocking):
     @overload
     def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
 
-    def describe_configs(self, resource: Resource | str | Iterable[Resource | str]) -> Any:
+    def describe_configs(
+        self, resource: Resource | str | Iterable[K]
+    ) -> Sequence[ConfigEntry] | Mapping[K, Sequence[ConfigEntry] | ClientError]:
         """Return all configs of a resource, ordered by name, or those of each resource in a list.
 
         A string is the name of a topic. The errors are ``AdminError`` with UNKNOWN_TOPIC_OR_PARTITION, INVALID_REQUEST
@@ -230,7 +232,13 @@ class AdminClient(Blocking):
         The error of a single resource is raised. For a list, the result maps each resource, as it was given, to its
         configs or its error.
         """
-        return self._do(cast("Any", self._admin.describe_configs), resource)
+        return self._do(
+            cast(
+                "Callable[..., Awaitable[Sequence[ConfigEntry] | Mapping[K, Sequence[ConfigEntry] | ClientError]]]",
+                self._admin.describe_configs,
+            ),
+            resource,
+        )
 
     @overload
     def alter_configs(self, resource: Resource | str, changes: Changes, *, validate_only: bool = False) -> None: ...
@@ -246,7 +254,7 @@ class AdminClient(Blocking):
         changes: Changes | None = None,
         *,
         validate_only: bool = False,
-    ) -> Any:
+    ) -> Mapping[K, ClientError | None] | None:
         """Apply changes to the configs of a resource atomically, or to those of each resource in a mapping.
 
         A string is the name of a topic. The changes are a list of ``ConfigChange``, or a mapping that sets its values
@@ -259,7 +267,12 @@ class AdminClient(Blocking):
         The error of a single resource is raised. For a mapping from resources to their changes, the result has the
         error of each resource, or ``None``. Some resources may be changed although others fail.
         """
-        return self._do(cast("Any", self._admin.alter_configs), resource, changes, validate_only=validate_only)
+        return self._do(
+            cast("Callable[..., Awaitable[Mapping[K, ClientError | None] | None]]", self._admin.alter_configs),
+            resource,
+            changes,
+            validate_only=validate_only,
+        )
 
     def list_topics(self) -> Sequence[str]:
         """Return the names of all topics, including Kafka's internal topics.

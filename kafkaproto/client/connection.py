@@ -14,7 +14,6 @@ would execute a waiting request later, even after its call has failed.
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
-from contextlib import suppress
 from typing import TypeVar, cast
 
 import trio
@@ -363,8 +362,10 @@ async def restart_if_closed(attempt: Callable[[], Awaitable[T]]) -> T:
     each time.
     """
     while True:
-        with suppress(ConnectionClosedError):
+        try:
             return await attempt()
+        except ConnectionClosedError:
+            continue
 
 
 def require_matching_types(message: Message, response_class: type[Message]) -> None:

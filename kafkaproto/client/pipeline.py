@@ -77,7 +77,12 @@ class Pipeline:
 
     async def take_turn(self) -> None:
         """Wait until no other task is sending."""
-        await acquire_promptly(self._turn)
+        await trio.lowlevel.checkpoint_if_cancelled()
+        try:
+            # Unlike ``acquire``, this saves a pass of the event loop, which is a large part of a small call.
+            self._turn.acquire_nowait()
+        except trio.WouldBlock:
+            await self._turn.acquire()
         self._sender = trio.lowlevel.current_task()
 
     def end_turn(self) -> None:
@@ -194,15 +199,6 @@ class Pipeline:
         error = ProtocolError(self._address, reason)
         error.api = api
         raise error
-
-
-async def acquire_promptly(lock: trio.Lock | trio.StrictFIFOLock) -> None:
-    """Acquire a lock. A free lock costs no pass of the event loop, which would be a large part of a small call."""
-    await trio.lowlevel.checkpoint_if_cancelled()
-    try:
-        lock.acquire_nowait()
-    except trio.WouldBlock:
-        await lock.acquire()
 
 
 def _describe_broken_stream(error: BaseException) -> str:

@@ -18,7 +18,6 @@ from kafkaproto.client.connect import Connector, open_connection, raise_if_sasl_
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AuthenticationError, ClientError, ConnectionLostError, NodeUnreachableError
 from kafkaproto.client.host_names import find_canonical_names
-from kafkaproto.client.pipeline import acquire_promptly
 from kafkaproto.client.sasl_mechanisms import KERBEROS_MECHANISM
 from kafkaproto.protocol.addresses import Address, AddressMap
 from kafkaproto.sets import SchemaSet
@@ -96,19 +95,18 @@ class ConnectionPool:
 
     async def connect(self, address: Address, deadline: float) -> Connection:
         """Return the open connection to an address, or a new one after its handshake."""
+        connection = self._connections.get(address)
+        if connection is not None:
+            await connection.close_if_stale()
+            if not connection.closed:
+                return connection
+
         # Tasks that want the same node wait for one connection; different nodes don't wait for each other.
-        lock = self._connect_locks[address]
-        await acquire_promptly(lock)
-        try:
+        async with self._connect_locks[address]:
             connection = self._connections.get(address)
-            if connection is not None:
-                await connection.close_if_stale()
             if connection is None or connection.closed:
-                connection = await self._open_plain(address, deadline)
-                self._connections[address] = connection
+                connection = self._connections[address] = await self._open_plain(address, deadline)
             return connection
-        finally:
-            lock.release()
 
     def is_throttled(self, address: Address) -> bool:
         """Return whether a request to this address would first wait for a throttle time."""

@@ -52,31 +52,46 @@ def client_files() -> dict[str, str]:
 
 def _render_module(base: str, *, audience: str, example: str) -> str:
     """Render a client that derives from the class ``base`` of ``thread_bridge``."""
-    imports = {f"from kafkaproto.client.thread_bridge import {base}", "from typing import cast, overload"}
+    imports = {
+        f"from kafkaproto.client.thread_bridge import {base}",
+        "from collections.abc import Awaitable",
+        "from typing import cast, overload",
+    }
     methods = ""
     (client,) = ast.parse(inspect.getsource(admin.AdminClient)).body
     assert isinstance(client, ast.ClassDef)
-    for definition in client.body:
-        if isinstance(definition, ast.AsyncFunctionDef) and not definition.name.startswith("_"):
-            imports.update(_iter_imports(definition))
-            methods += _render_method(definition, is_blocking=base == "Blocking")
+    definitions = [
+        node for node in client.body if isinstance(node, ast.AsyncFunctionDef) and not node.name.startswith("_")
+    ]
+    overloaded = {definition.name for definition in definitions if _is_overload(definition)}
+    for definition in definitions:
+        imports.update(_iter_imports(definition))
+        methods += _render_method(
+            definition, is_blocking=base == "Blocking", has_overloads=definition.name in overloaded
+        )
     return _MODULE_TEMPLATE.format(
         base=base, audience=audience, example=example, imports="\n".join(sorted(imports)), methods=methods
     )
 
 
-def _render_method(definition: ast.AsyncFunctionDef, *, is_blocking: bool) -> str:
+def _is_overload(definition: ast.AsyncFunctionDef) -> bool:
+    return "overload" in map(ast.unparse, definition.decorator_list)
+
+
+def _render_method(definition: ast.AsyncFunctionDef, *, is_blocking: bool, has_overloads: bool) -> str:
     """Render a method with the same signature and docstring, which runs the trio method in the client's thread."""
     assert definition.returns is not None
     _, *positional_parameters = definition.args.args
     method = f"self._admin.{definition.name}"
-    # The implementation of overloads returns Any, and its parameters match none of them.
-    arguments = [f'cast("Any", {method})' if ast.unparse(definition.returns) == "Any" else method]
+    if has_overloads:
+        # The parameters of the implementation match none of the overloads.
+        method = f'cast("Callable[..., Awaitable[{ast.unparse(definition.returns)}]]", {method})'
+    arguments = [method]
     arguments += [parameter.arg for parameter in positional_parameters]
     arguments += [f"{parameter.arg}={parameter.arg}" for parameter in definition.args.kwonlyargs]
 
     keyword = "def" if is_blocking else "async def"
-    if "overload" in map(ast.unparse, definition.decorator_list):
+    if _is_overload(definition):
         signature = f"{definition.name}({ast.unparse(definition.args)}) -> {ast.unparse(definition.returns)}"
         return f"\n    @overload\n    {keyword} {signature}: ...\n"
 

@@ -64,5 +64,6 @@ async def test_connection_that_the_node_has_closed_is_replaced(nursery):
     pool = ConnectionPool(ClientConfig(), connect, SCHEMAS, bootstrap=[LEADER])
     async with contextlib.aclosing(pool):
         first_connection = await pool.connect(LEADER, NO_DEADLINE)
+        await trio.testing.wait_all_tasks_blocked()
         await node_streams[0].send_eof()
         assert await pool.connect(LEADER, NO_DEADLINE) is not first_connection

@@ -22,7 +22,7 @@ from kafkaproto.tools.kafka.kafka_configs import main
 from kafkaproto.tools.runner import ToolError
 from tests.support.client import scripted_configs
 from tests.support.client.scripted import ScriptedNode
-from tests.support.client.scripted_configs import Cluster, build_alter_response
+from tests.support.client.scripted_configs import Cluster, make_alter_handler
 from tests.support.commands import in_process
 
 nodes = scripted_configs.nodes
@@ -146,7 +146,7 @@ def test_value_too_long_for_the_protocol_is_an_error_and_nothing_is_sent(nodes: 
 
 def test_rejection_shows_the_servers_reason_but_no_value(nodes: Cluster) -> None:
     """Kafka's own tool repeats the values from the command line (C8)."""
-    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response(
+    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = make_alter_handler(
         ErrorCode.INVALID_CONFIG, "ssl.key.password=[hidden]: too long"
     )
     code, out, err = run(

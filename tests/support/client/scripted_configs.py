@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterator
 import pytest
 
 from kafkaproto.client import Address
-from kafkaproto.common.constants import BROKER_ENDPOINTS, ConfigResourceType
+from kafkaproto.common.constants import BROKER_ENDPOINTS
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -48,26 +48,39 @@ def make_describe_handler(
 
     def respond(request: Request) -> Message:
         assert isinstance(request.body, DescribeConfigsRequest)
-        (resource,) = request.body.resources
         assert request.body.include_synonyms
-        assert resource.configuration_keys is None
-        result = DescribeConfigsResult(
-            error_code=error,
-            error_message="no",
-            resource_type=resource.resource_type,
-            resource_name=resource.resource_name,
-            configs=list(configs),
-        )
-        return DescribeConfigsResponse(results=[result])
+        assert all(resource.configuration_keys is None for resource in request.body.resources)
+        results = [
+            DescribeConfigsResult(
+                error_code=error,
+                error_message="no",
+                resource_type=resource.resource_type,
+                resource_name=resource.resource_name,
+                configs=list(configs),
+            )
+            for resource in request.body.resources
+        ]
+        return DescribeConfigsResponse(results=results)
 
     return respond
 
 
-def build_alter_response(error: int = ErrorCode.NONE, message: str | None = None) -> Message:
-    result = AlterConfigsResourceResponse(
-        error_code=error, error_message=message, resource_type=ConfigResourceType.BROKER
-    )
-    return IncrementalAlterConfigsResponse(responses=[result])
+def make_alter_handler(error: int = ErrorCode.NONE, message: str | None = None) -> Callable[[Request], Message]:
+    """Return an IncrementalAlterConfigs handler that reports this result for any resource."""
+
+    def respond(request: Request) -> Message:
+        results = [
+            AlterConfigsResourceResponse(
+                error_code=error,
+                error_message=message,
+                resource_type=resource.resource_type,
+                resource_name=resource.resource_name,
+            )
+            for resource in request.body.resources
+        ]
+        return IncrementalAlterConfigsResponse(responses=results)
+
+    return respond
 
 
 class Cluster:
@@ -99,7 +112,7 @@ class Cluster:
                 topics=[MetadataResponseTopic(name=name) for name in ("b", "a")]
             )
         for node in (controller, *brokers):
-            node.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response()
+            node.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = make_alter_handler()
             node.handlers[ApiKey.DESCRIBE_CONFIGS] = make_describe_handler()
 
 
