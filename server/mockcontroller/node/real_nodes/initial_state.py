@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import uuid
+from collections.abc import Iterable, Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from kafkaproto.common.constants import SecurityProtocol
+from kafkaproto.common.constants import RECORDS_MAX, SecurityProtocol
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,
@@ -40,12 +41,31 @@ async def write_initial_state(plan: Plan, leader: Address) -> None:
         response = await _send(leader, request, ControllerRegistrationResponse, subject)
         _check(subject, response.error_code, response.error_message)
 
-    for topic in first.configs.topics:
-        subject = f"--topic {topic.name}"
+    for topics in _split_into_requests(first.configs.topics):
         first_broker_id = next(node.node_id for node in plan.nodes if node.is_broker)
-        creation = CreateTopicsRequest(topics=[_build_topic(topic, first_broker_id)])
-        (result,) = (await _send(leader, creation, CreateTopicsResponse, subject)).topics
-        _check(subject, result.error_code, result.error_message)
+        await _create_topics(leader, topics, first_broker_id)
+
+
+def _split_into_requests(topics: Iterable[InitialTopic]) -> list[list[InitialTopic]]:
+    """Group the topics so that no request needs more records than a controller writes at once."""
+    requests: list[list[InitialTopic]] = []
+    free_count = 0
+    for topic in topics:
+        record_count = 1 + topic.partitions
+        if record_count > free_count:
+            requests.append([])
+            free_count = RECORDS_MAX
+        requests[-1].append(topic)
+        free_count -= record_count
+    return requests
+
+
+async def _create_topics(leader: Address, topics: Sequence[InitialTopic], first_broker_id: int) -> None:
+    request = CreateTopicsRequest(topics=[_build_topic(topic, first_broker_id) for topic in topics])
+    response = await _send(leader, request, CreateTopicsResponse, f"--topic {topics[0].name}")
+    results = {result.name: result for result in response.topics}
+    for topic in topics:
+        _check(f"--topic {topic.name}", results[topic.name].error_code, results[topic.name].error_message)
 
 
 def _build_registration(stale: StaleRegistration, listener_name: str) -> ControllerRegistrationRequest:
