@@ -88,10 +88,8 @@ class SimulatedBroker(DirectClient):
 
     def respond(self, request):
         match request:
-            case messages.ListOffsetsRequest(topics=[topic]):
-                partition = list_offsets_response.ListOffsetsPartitionResponse(offset=len(self.batches[topic.name]))
-                result = list_offsets_response.ListOffsetsTopicResponse(name=topic.name, partitions=[partition])
-                return messages.ListOffsetsResponse(topics=[result])
+            case messages.ListOffsetsRequest(topics=topics):
+                return messages.ListOffsetsResponse(topics=[self._describe_end(topic.name) for topic in topics])
             case messages.FetchRequest(topics=[topic]):
                 return self._fetch(topic.topic, topic.partitions[0].fetch_offset)
             case messages.OffsetFetchRequest(groups=[group]):
@@ -109,6 +107,10 @@ class SimulatedBroker(DirectClient):
                 self.commit_transaction()
                 return messages.EndTxnResponse()
         raise NotImplementedError(request)
+
+    def _describe_end(self, topic):
+        partition = list_offsets_response.ListOffsetsPartitionResponse(offset=len(self.batches[topic]))
+        return list_offsets_response.ListOffsetsTopicResponse(name=topic, partitions=[partition])
 
     def _fetch(self, topic, offset):
         stable_batches = self.batches[topic][offset : self._transaction_starts.get(topic)]

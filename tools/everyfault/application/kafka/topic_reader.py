@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, NamedTuple
@@ -24,6 +24,7 @@ from kafkaproto.records.entries import decode_control_record
 if TYPE_CHECKING:
     from uuid import UUID
 
+    from everyfault.application.model.entries import Partition
     from kafkaproto.kraft.metadata.topics import Topic
     from kafkaproto.messages.fetch_response import PartitionData
 
@@ -68,13 +69,13 @@ class TopicReader:
     def __init__(self, client: DirectClient) -> None:
         self._client = client
 
-    async def list_end_offsets(self, topics: Iterable[Topic]) -> EndOffsets:
+    async def list_end_offsets(self, topics: Collection[Topic]) -> EndOffsets:
         """Return the log end offsets of these topics, for each partition that has a replica on a real broker."""
+        topic_ids = {topic.name: topic.topic_id for topic in topics}
         end_offsets = {}
-        for topic in topics:
-            for indexes in self._group_by_replicas(topic):
-                offsets = await self._list_offsets(topic, indexes, LATEST_TIMESTAMP)
-                end_offsets.update({(topic.topic_id, index): offset for index, offset in offsets.items()})
+        for indexes_by_name in self._group_by_replicas(topics):
+            offsets = await self._list_offsets(indexes_by_name, LATEST_TIMESTAMP)
+            end_offsets.update({(topic_ids[name], index): offset for (name, index), offset in offsets.items()})
         return end_offsets
 
     async def wait_until_quiet(self, topics: Collection[Topic], seconds: float) -> None:
@@ -106,7 +107,7 @@ class TopicReader:
         response = await self._fetch(topic, index, offset)
         start_offset = 0
         if response.error_code == ErrorCode.OFFSET_OUT_OF_RANGE:
-            start_offset = (await self._list_offsets(topic, [index], _EARLIEST_TIMESTAMP))[index]
+            start_offset = (await self._list_offsets({topic.name: [index]}, _EARLIEST_TIMESTAMP))[topic.name, index]
         return decode_committed(response, max(offset, start_offset)), start_offset
 
     async def _read_partition(
@@ -132,24 +133,35 @@ class TopicReader:
             offset = chunk.next_offset
         return PartitionLog(records, gaps, start_offset)
 
-    def _group_by_replicas(self, topic: Topic) -> Iterable[list[int]]:
+    def _group_by_replicas(self, topics: Iterable[Topic]) -> Iterable[Mapping[str, list[int]]]:
         """Group the partitions by their leader and replica list, so that one request can serve each group.
 
         Partitions with the same replica list still share a leader after an election of the preferred leaders.
         """
-        groups = defaultdict(list)
-        for index, partition in topic.partitions.items():
-            if self._client.cluster.real_brokers.keys() & partition.replicas:
-                groups[partition.leader, *partition.replicas].append(index)
+        groups: dict[tuple[int, ...], dict[str, list[int]]] = defaultdict(dict)
+        for topic in topics:
+            for index, partition in topic.partitions.items():
+                if self._client.cluster.real_brokers.keys() & partition.replicas:
+                    groups[partition.leader, *partition.replicas].setdefault(topic.name, []).append(index)
         return groups.values()
 
-    async def _list_offsets(self, topic: Topic, indexes: list[int], timestamp: int) -> dict[int, int]:
-        partitions = [ListOffsetsPartition(partition_index=index, timestamp=timestamp) for index in indexes]
-        topics = [ListOffsetsTopic(name=topic.name, partitions=partitions)]
+    async def _list_offsets(self, indexes_by_name: Mapping[str, list[int]], timestamp: int) -> dict[Partition, int]:
+        def find_leader() -> int:
+            # Each topic is looked up, so that a deleted one ends the retries with its own error.
+            leader_ids = [self._client.find_leader(name, indexes[0]) for name, indexes in indexes_by_name.items()]
+            return leader_ids[0]
+
+        topics = []
+        for name, indexes in indexes_by_name.items():
+            partitions = [ListOffsetsPartition(partition_index=index, timestamp=timestamp) for index in indexes]
+            topics.append(ListOffsetsTopic(name=name, partitions=partitions))
         request = ListOffsetsRequest(replica_id=DEBUGGING_REPLICA_ID, topics=topics)
-        find_leader = partial(self._client.find_leader, topic.name, indexes[0])
         response = await self._client.request(find_leader, request, ListOffsetsResponse)
-        return {partition.partition_index: partition.offset for partition in response.topics[0].partitions}
+        return {
+            (topic.name, partition.partition_index): partition.offset
+            for topic in response.topics
+            for partition in topic.partitions
+        }
 
     async def _fetch(self, topic: Topic, index: int, offset: int) -> PartitionData:
         partition = FetchPartition(partition=index, fetch_offset=offset, partition_max_bytes=_FETCH_BYTES)

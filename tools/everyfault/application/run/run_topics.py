@@ -83,7 +83,7 @@ class RunTopics:
 
     async def list_end_offsets(self, names: Collection[str]) -> dict[Partition, int]:
         """Return the end offset of each partition of these topics."""
-        offsets = await TopicReader(self._client).list_end_offsets(map(self._client.get_topic, names))
+        offsets = await TopicReader(self._client).list_end_offsets([self._client.get_topic(name) for name in names])
         return {(self._client.image.topics[topic_id], index): offset for (topic_id, index), offset in offsets.items()}
 
     async def delete(self) -> None:

@@ -68,9 +68,9 @@ class BacklogReader:
     async def catch_up(self, names: Collection[str]) -> bool:
         """Read the new records of these topics. Returns False if an open transaction hides some of the records."""
         is_stable = True
-        for topic in self._client.find_topics(names):
-            for (_, index), end_offset in (await self._reader.list_end_offsets([topic])).items():
-                is_stable &= await self._read_partition(topic, index, end_offset)
+        topics = {topic.topic_id: topic for topic in self._client.find_topics(names)}
+        for (topic_id, index), end_offset in (await self._reader.list_end_offsets(topics.values())).items():
+            is_stable &= await self._read_partition(topics[topic_id], index, end_offset)
         return is_stable
 
     async def measure(self, names: Collection[str]) -> dict[str, TopicBacklog]:
