@@ -5,13 +5,13 @@ A program's credentials need not be in a file, so the tools themselves cannot be
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 
 from kafkaproto.client import AdminClient, Resource
 from kafkaproto.client.errors import AdminError, ClientError, GuardError
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaupgrade.facts.situation import Situation
-from kafkaupgrade.planning.steps import RemovalKind, Step
+from kafkaupgrade.planning.steps import ConfigChange, RemovalKind, Step
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
 
 
@@ -35,8 +35,7 @@ async def take_step(access: ClusterAccess, situation: Situation, step: Step, not
             case (RemovalKind.UNREGISTER_CONTROLLER, node_id):
                 await admin.unregister_controller(node_id)
         if step.config_change is not None:
-            for resource_type, name in step.config_change.resources:
-                await admin.alter_configs(Resource(ConfigResourceType(resource_type), name), step.config_change.values)
+            await _alter_configs(admin, step.config_change)
         if step.updates:
             await _update_features(admin, step, validate_only=False)
 
@@ -47,15 +46,25 @@ def has_changed_nothing(step: Step, error: ClientError) -> bool:
         return True
     # Kafka may apply some of the features of a request, and a decommissioning goes on reading after its write.
     is_decommissioning = step.removal is not None and step.removal.kind is RemovalKind.DECOMMISSION_CONTROLLER
-    has_several_requests = step.config_change is not None and len(step.config_change.resources) > 1
-    if step.updates or is_decommissioning or has_several_requests:
+    has_several_resources = step.config_change is not None and len(step.config_change.resources) > 1
+    if step.updates or is_decommissioning or has_several_resources:
         return False
     return isinstance(error, AdminError) and not error.outcome_unknown and not error.after_lost_connection
+
+
+async def _alter_configs(admin: AdminClient, change: ConfigChange) -> None:
+    resources = [Resource(ConfigResourceType(resource_type), name) for resource_type, name in change.resources]
+    errors = await admin.alter_configs(dict.fromkeys(resources, change.values))
+    _raise_first(errors.values())
 
 
 async def _update_features(admin: AdminClient, step: Step, *, validate_only: bool) -> None:
     levels = dict(sorted((update.feature, update.level) for update in step.updates))
     errors = await admin.update_features(levels, validate_only=validate_only)
-    for error in errors.values():
+    _raise_first(errors.values())
+
+
+def _raise_first(errors: Iterable[ClientError | None]) -> None:
+    for error in errors:
         if error is not None:
             raise error
