@@ -27,7 +27,7 @@ def list_types(responses, target="4.1", **broker_fields):
     preview = {"group.coordinator.rebalance.protocols": "classic,consumer"}
     facts = configure(build_cluster("3.9", brokers=(4,)), 4, preview)
     facts = change_broker(facts, 4, address=Address("b4", 9092), **broker_fields)
-    discovery = Mock(connect=AsyncMock(return_value=Mock(request=AsyncMock(side_effect=responses))))
+    discovery = Mock(connect=AsyncMock(return_value=Mock(read=AsyncMock(side_effect=responses))))
     return trio.run(add_group_types, facts, discovery, target, clock=MockClock(autojump_threshold=0)).group_types
 
 

@@ -15,6 +15,7 @@ from itertools import chain
 import trio
 
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.client.concurrency import gather
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import AdminError, ClientError, error_name
@@ -49,7 +50,6 @@ from kafkaupgrade.facts.partitions import NO_BROKERS, Layout, Partitions
 from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.log_directories import (
-    MAX_CONCURRENT_BROKERS,
     DirectoriesByBroker,
     LogDirectories,
     add_directories,
@@ -158,7 +158,7 @@ async def read_metadata(connection: Connection, names: Iterable[str] | None, dea
         topics = [MetadataRequestTopic(name=name) for name in names]
     # By default, the request would create a topic that has just been deleted.
     request = MetadataRequest(topics=topics, allow_auto_topic_creation=False)
-    response = await connection.request(request, MetadataResponse, deadline)
+    response = await connection.read(request, MetadataResponse, deadline)
     check("Metadata", response.error_code, message=None, connection=connection)
     return response
 
@@ -174,19 +174,19 @@ def _index_partitions(metadata: MetadataResponse) -> _PartitionIndex:
 async def describe_topics(
     connection: Connection, names: Sequence[str], config_names: list[str], deadline: float
 ) -> list[DescribeConfigsResult]:
-    """Describe these configs of the topics, in as many requests as their number requires."""
-    results: list[DescribeConfigsResult] = []
-    for start in range(0, len(names), _TOPICS_PER_REQUEST):
+    """Describe these configs of the topics, in as many pipelined requests as their number requires."""
+
+    async def describe_from(start: int) -> DescribeConfigsResponse:
         resources = [
             DescribeConfigsResource(
                 resource_type=ConfigResourceType.TOPIC, resource_name=name, configuration_keys=config_names
             )
             for name in names[start : start + _TOPICS_PER_REQUEST]
         ]
-        request = DescribeConfigsRequest(resources=resources)
-        response = await connection.request(request, DescribeConfigsResponse, deadline)
-        results += response.results
-    return results
+        return await connection.read(DescribeConfigsRequest(resources=resources), DescribeConfigsResponse, deadline)
+
+    responses = await gather(describe_from, range(0, len(names), _TOPICS_PER_REQUEST))
+    return [result for response in responses for result in response.results]
 
 
 async def _read_topic_configs(connection: Connection, names: Sequence[str], deadline: float) -> _TopicConfigs:
@@ -217,25 +217,20 @@ async def _query_brokers(
     topics_by_leader: dict[int, set[str]] = {}
     for (topic_name, _), partition in partitions.items():
         topics_by_leader.setdefault(partition.leader_id, set()).add(topic_name)
-    views: dict[int, _BrokerView | Unknown] = {}
-    limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
 
-    async def ask(node_id: int, probe: Probe) -> None:
-        async with limiter:
-            deadline = _make_deadline(discovery)
-            try:
-                connection = await discovery.connect(probe.address, deadline)
-                led_topics = sorted(topics_by_leader.get(node_id, ()))
-                views[node_id] = await _read_view(
-                    connection, node_id, led_topics=led_topics, sample_topics=sample_topics, deadline=deadline
-                )
-            except ClientError as error:
-                views[node_id] = explain_failure(BROKER, error)
+    async def ask(node_id: int) -> _BrokerView | Unknown:
+        deadline = _make_deadline(discovery)
+        try:
+            connection = await discovery.connect(probes[node_id].address, deadline)
+            led_topics = sorted(topics_by_leader.get(node_id, ()))
+            return await _read_view(
+                connection, node_id, led_topics=led_topics, sample_topics=sample_topics, deadline=deadline
+            )
+        except ClientError as error:
+            return explain_failure(BROKER, error)
 
-    async with trio.open_nursery() as nursery:
-        for node_id, probe in probes.items():
-            nursery.start_soon(ask, node_id, probe)
-    return dict(sorted(views.items()))
+    node_ids = sorted(probes)
+    return dict(zip(node_ids, await gather(ask, node_ids), strict=True))
 
 
 async def _read_view(
@@ -294,7 +289,7 @@ async def _read_adding_replicas(discovery: Discovery, partitions: _PartitionInde
     try:
         connection = await discovery.connect_to_any(deadline)
         request = ListPartitionReassignmentsRequest(topics=None)
-        response = await connection.request(request, ListPartitionReassignmentsResponse, deadline)
+        response = await connection.read(request, ListPartitionReassignmentsResponse, deadline)
     except ClientError:
         return {}
 

@@ -12,6 +12,7 @@ from dataclasses import replace
 from itertools import count
 
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.client.concurrency import gather
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, UnsupportedByServerError
@@ -27,6 +28,7 @@ from kafkaproto.messages import (
 )
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade.facts.cluster import ClusterFacts
+from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.service import Coordinators
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.broker_partitions import read_metadata
@@ -47,19 +49,18 @@ _DENIED = Unknown(
 
 async def add_coordinators(facts: ClusterFacts, discovery: Discovery, node_ids: Collection[int]) -> ClusterFacts:
     """Return the facts with the coordinators of each of these nodes that has responded as a broker."""
-    for node_id in node_ids:
-        broker = facts.brokers.get(node_id)
-        if broker is None or broker.address is None:
-            continue
+
+    async def ask(broker: Broker) -> Broker:
+        assert broker.address is not None
         deadline = discovery.pool.make_node_deadline()
-        coordinators: Coordinators | Unknown
         try:
             connection = await discovery.connect(broker.address, deadline)
-            coordinators = await read_coordinators(connection, node_id, deadline)
+            return replace(broker, coordinators=await read_coordinators(connection, broker.node_id, deadline))
         except ClientError as error:
-            coordinators = explain_failure(BROKER, error)
-        facts = facts.with_brokers(replace(broker, coordinators=coordinators))
-    return facts
+            return replace(broker, coordinators=explain_failure(BROKER, error))
+
+    brokers = [broker for broker in facts.brokers.values() if broker.node_id in node_ids and broker.address is not None]
+    return facts.with_brokers(*await gather(ask, brokers))
 
 
 async def read_coordinators(connection: Connection, node_id: int, deadline: float) -> Coordinators:
@@ -76,11 +77,11 @@ async def _list_loading(connection: Connection, deadline: float) -> tuple[str, .
     """Neither request needs a permission. Without one, the broker only leaves out entries."""
     codes = {}
     with suppress(UnsupportedByServerError):
-        groups = await connection.request(ListGroupsRequest(states_filter=_RAREST_STATES), ListGroupsResponse, deadline)
+        groups = await connection.read(ListGroupsRequest(states_filter=_RAREST_STATES), ListGroupsResponse, deadline)
         codes["group"] = groups.error_code
     with suppress(UnsupportedByServerError):
         request = ListTransactionsRequest(state_filters=_RAREST_STATES)
-        codes["transaction"] = (await connection.request(request, ListTransactionsResponse, deadline)).error_code
+        codes["transaction"] = (await connection.read(request, ListTransactionsResponse, deadline)).error_code
     return tuple(name for name, code in codes.items() if code == _LOADING)
 
 
@@ -96,7 +97,7 @@ async def _describe_groups(connection: Connection, node_id: int, deadline: float
 
     indexes_by_group = invent_groups(led_indexes, len(partitions))
     request = DescribeGroupsRequest(groups=list(indexes_by_group))
-    response = await connection.request(request, DescribeGroupsResponse, deadline)
+    response = await connection.read(request, DescribeGroupsResponse, deadline)
     errors = {group.group_id: group.error_code for group in response.groups}
     codes = {index: errors.get(group) for group, index in indexes_by_group.items()}
     return Coordinators(

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 
 import trio
 
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.client.concurrency import gather_outcomes
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError, error_name
 from kafkaproto.messages import ListGroupsRequest, ListGroupsResponse
@@ -39,11 +41,9 @@ async def add_group_types(facts: ClusterFacts, discovery: Discovery, release_ver
         return facts
 
     types: dict[str, str] = {}
-    for broker in brokers:
-        try:
-            listed = await _list_groups(broker, discovery)
-        except ClientError as error:
-            listed = explain_failure(BROKER, error)
+    for listed in await gather_outcomes(partial(_list_groups, discovery=discovery), brokers):
+        if isinstance(listed, ClientError):
+            return replace(facts, group_types=explain_failure(BROKER, listed))
         if isinstance(listed, Unknown):
             return replace(facts, group_types=listed)
         types |= listed
@@ -72,7 +72,7 @@ async def _request_groups(address: Address, discovery: Discovery) -> ListGroupsR
     async def request() -> ListGroupsResponse:
         deadline = discovery.pool.make_node_deadline()
         connection = await discovery.connect(address, deadline)
-        return await connection.request(ListGroupsRequest(), ListGroupsResponse, deadline)
+        return await connection.read(ListGroupsRequest(), ListGroupsResponse, deadline)
 
     last_attempt = trio.current_time() + _LOAD_WAIT_S
     while trio.current_time() < last_attempt:

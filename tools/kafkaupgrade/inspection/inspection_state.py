@@ -8,6 +8,7 @@ from weakref import WeakKeyDictionary
 import trio
 
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.client.concurrency import gather
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.node_probe import StaticConfigCache
 from kafkaupgrade.inspection.inputs import Inputs
@@ -52,8 +53,8 @@ class InspectionState:
 
     async def refresh_connections(self) -> None:
         """Close the connections of nodes that no longer respond, since a probe takes an open one for a sign of life."""
-        for discovery in self._discoveries:
-            await discovery.pool.refresh(trio.current_time() + _REFRESH_S)
+        deadline = trio.current_time() + _REFRESH_S
+        await gather(lambda discovery: discovery.pool.refresh(deadline), self._discoveries)
 
     async def aclose(self) -> None:
         """Close all connections."""

@@ -30,4 +30,4 @@ async def list_offsets(
         partitions = [ListOffsetsPartition(partition_index=index, timestamp=selector) for index in indexes]
         topics.append(ListOffsetsTopic(name=name, partitions=partitions))
     request = ListOffsetsRequest(replica_id=replica_id, topics=topics)
-    return await connection.request(request, ListOffsetsResponse, deadline)
+    return await connection.read(request, ListOffsetsResponse, deadline)

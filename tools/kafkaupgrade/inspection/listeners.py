@@ -7,6 +7,7 @@ from contextlib import aclosing
 from dataclasses import replace
 
 from kafkaproto.client import ClientConfig, ClientError
+from kafkaproto.client.concurrency import gather
 from kafkaproto.client.connect import Connector
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.node_configs import confirm_node_id
@@ -19,6 +20,7 @@ from kafkaproto.sets import SchemaSet
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.goal import Goal
 from kafkaupgrade.facts.listeners import Listener, list_listeners
+from kafkaupgrade.facts.roles import Broker
 from kafkaupgrade.facts.service import ListenerAttempt
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.inspection.broker_partitions import read_metadata
@@ -50,19 +52,20 @@ async def add_listener_attempts(
 ) -> ClusterFacts:
     """Return the facts with the result of each client at its listener, on each of these brokers that has that."""
     members = Situation(facts, Goal()).members
-    for node_id in node_ids:
-        if node_id not in members or node_id not in facts.brokers:
-            continue
-        attempts = []
-        for name, listener in list_listeners(members[node_id], members.values()).items():
-            if name not in clients or not listener.is_for_brokers:
-                continue
-            try:
-                attempts.append(await _ask_as_client(listener, clients[name], connect))
-            except ClientError as error:
-                attempts.append(ListenerAttempt(name, failure=str(error)))
-        facts = facts.with_brokers(replace(facts.brokers[node_id], listener_attempts=tuple(attempts)))
-    return facts
+
+    async def ask_listener(listener: Listener) -> ListenerAttempt:
+        try:
+            return await _ask_as_client(listener, clients[listener.name], connect)
+        except ClientError as error:
+            return ListenerAttempt(listener.name, failure=str(error))
+
+    async def ask_broker(broker: Broker) -> Broker:
+        listeners = list_listeners(members[broker.node_id], members.values()).values()
+        selected = [listener for listener in listeners if listener.name in clients and listener.is_for_brokers]
+        return replace(broker, listener_attempts=tuple(await gather(ask_listener, selected)))
+
+    brokers = [broker for node_id, broker in facts.brokers.items() if node_id in node_ids and node_id in members]
+    return facts.with_brokers(*await gather(ask_broker, brokers))
 
 
 async def _ask_as_client(listener: Listener, config: ClientConfig, connect: Connector) -> ListenerAttempt:

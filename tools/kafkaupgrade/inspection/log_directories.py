@@ -10,9 +10,8 @@ from collections.abc import Mapping, MutableMapping
 from dataclasses import dataclass, replace
 from weakref import WeakKeyDictionary
 
-import trio
-
 from kafkaproto.client.address_book import BROKER
+from kafkaproto.client.concurrency import gather
 from kafkaproto.client.connection import Connection, check
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import ClientError
@@ -26,9 +25,6 @@ from kafkaupgrade.facts.service import Volume
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.observations import Responses
 from kafkaupgrade.inspection.probing import explain_failure
-
-MAX_CONCURRENT_BROKERS = 16
-"""Bounds the number of requests in flight in a cluster with many brokers."""
 
 Placement = dict[str, dict[str, list[int]]]
 """The partition indexes of a broker's replicas, by the path of their log directory and by topic."""
@@ -59,7 +55,7 @@ DirectoriesByBroker = Mapping[int, LogDirectories | Unknown]
 async def read_directories(connection: Connection, deadline: float, *, with_replicas: bool) -> LogDirectories | Unknown:
     """Describe a broker's log directories. Raises ``ClientError``, except if the permission is denied."""
     request = DescribeLogDirsRequest(topics=None if with_replicas else [])
-    response = await connection.request(request, DescribeLogDirsResponse, deadline)
+    response = await connection.read(request, DescribeLogDirsResponse, deadline)
     # Before version 3, a broker rejects the request by returning no directory.
     is_silently_denied = not response.error_code and not response.results
     if response.error_code == ErrorCode.CLUSTER_AUTHORIZATION_FAILED or is_silently_denied:
@@ -99,22 +95,17 @@ class DirectoryReader:
 
     async def ask(self, discovery: Discovery, responses: Responses) -> DirectoriesByBroker:
         """Ask the brokers that responded to a probe. Those that did not keep the reason of their failure."""
-        directories: dict[int, LogDirectories | Unknown] = dict(responses.failures)
-        limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
 
-        async def ask_broker(node_id: int) -> None:
-            async with limiter:
-                deadline = discovery.pool.make_node_deadline()
-                try:
-                    connection = await discovery.connect(responses.probes[node_id].address, deadline)
-                    directories[node_id] = await self._read(connection, deadline)
-                except ClientError as error:
-                    directories[node_id] = explain_failure(BROKER, error)
+        async def ask_broker(node_id: int) -> LogDirectories | Unknown:
+            deadline = discovery.pool.make_node_deadline()
+            try:
+                connection = await discovery.connect(responses.probes[node_id].address, deadline)
+                return await self._read(connection, deadline)
+            except ClientError as error:
+                return explain_failure(BROKER, error)
 
-        async with trio.open_nursery() as nursery:
-            for node_id in responses.probes:
-                nursery.start_soon(ask_broker, node_id)
-        return directories
+        directories = await gather(ask_broker, responses.probes)
+        return {**responses.failures, **dict(zip(responses.probes, directories, strict=True))}
 
     async def _read(self, connection: Connection, deadline: float) -> LogDirectories | Unknown:
         summary = await read_directories(connection, deadline, with_replicas=False)

@@ -153,7 +153,7 @@ async def read_epoch_ends(
         for topic, indexes in group_by_topic(epochs).items()
     ]
     request = OffsetForLeaderEpochRequest(replica_id=CONSUMER_ID, topics=topics)
-    response = await connection.request(request, OffsetForLeaderEpochResponse, deadline)
+    response = await connection.read(request, OffsetForLeaderEpochResponse, deadline)
     return {PartitionKey(topic.topic, end.partition): end for topic in response.topics for end in topic.partitions}
 
 

@@ -11,6 +11,8 @@ from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
 
+import trio
+
 from kafkaproto.client import ClientError
 from kafkaproto.kraft.diagnosis import remedies
 from kafkaproto.records.files import write_atomically
@@ -20,7 +22,8 @@ from kafkaupgrade.inspection.command_options import PLACEHOLDER
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState, read_partitions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.endings.gaps import list_compared_ids, list_withheld_ids
-from kafkaupgrade.rollout.verification.first_offsets import FirstOffsets
+from kafkaupgrade.rollout.verification.concurrency import run_for_each
+from kafkaupgrade.rollout.verification.first_offsets import MAX_CONCURRENT_BROKERS, FirstOffsets
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
 
 
@@ -73,10 +76,15 @@ async def _find_doubtful_partitions(
     """Return the partitions whose preferred replicas lack records, or may."""
     survey = await survey_followers(context.access, facts, states)
     keys: set[PartitionKey] = set()
-    for node_id, ahead in survey.ahead.items():
-        preferring = [state for state in ahead if state.replicas[0] == node_id]
-        comparison = await FirstOffsets(context.access, facts, node_id, earlier={}).compare(preferring)
-        keys |= {state.key for state in preferring} - comparison.intact.keys()
+    limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
+
+    async def compare(node_id: int) -> None:
+        preferring = [state for state in survey.ahead[node_id] if state.replicas[0] == node_id]
+        async with limiter:
+            comparison = await FirstOffsets(context.access, facts, node_id, earlier={}).compare(preferring)
+        keys.update({state.key for state in preferring} - comparison.intact.keys())
+
+    await run_for_each(compare, list(survey.ahead))
     # An unreadable replica is withheld only if it was readable earlier, or a missing permission would withhold all.
     suspect_ids = survey.unread.keys() & {*list_withheld_ids(context.state), *list_compared_ids(context.state)}
     return keys | {state.key for state in states if state.replicas[0] in suspect_ids}

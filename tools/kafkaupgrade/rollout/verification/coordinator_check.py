@@ -10,6 +10,7 @@ from functools import partial
 from typing import TypedDict
 
 from kafkaproto.client import ClientError
+from kafkaproto.client.concurrency import gather
 from kafkaproto.common.constants import OFFSETS_TOPIC, TRANSACTIONS_TOPIC
 from kafkaupgrade.checks.rules.service import describe_coordinator_defects
 from kafkaupgrade.facts.cluster import ClusterFacts
@@ -122,13 +123,17 @@ class CoordinatorCheck(Check[CoordinatorRecord]):
             return []
         states = await read_partitions(self._context.access, facts, [OFFSETS_TOPIC])
         leaders = {state.partition: state.leader for state in states if state.partition in moved_partitions}
+        successor_ids = sorted(set(leaders.values()) - {self._node_id})
+        successors = [facts.brokers.get(leader_id) for leader_id in successor_ids]
+
+        async def ask(successor: Broker | None) -> Coordinators | None:
+            return None if successor is None or successor.address is None else await _read(self._context, successor)
+
         defects = []
-        for leader_id in sorted(set(leaders.values()) - {self._node_id}):
-            successor = facts.brokers.get(leader_id)
-            if successor is None or successor.address is None:
+        for leader_id, coordinators in zip(successor_ids, await gather(ask, successors), strict=True):
+            if coordinators is None:
                 self._successor_gaps.append("their new coordinator cannot be asked from here")
                 continue
-            coordinators = await _read(self._context, successor)
             if coordinators.unseen is not None:
                 self._successor_gaps.append(coordinators.unseen.reason)
             led_partitions = {index for index in leaders if leaders[index] == leader_id}

@@ -11,15 +11,15 @@ a follower ahead. The sizes of two replicas show nothing, since each has its own
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Awaitable, Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple, NotRequired, TypedDict
+from functools import partial
+from typing import NamedTuple, NotRequired, TypedDict, TypeVar
 
 import trio
 
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState
 from kafkaupgrade.rollout.cluster.replica_logs import (
@@ -31,6 +31,13 @@ from kafkaupgrade.rollout.cluster.replica_logs import (
 )
 from kafkaupgrade.rollout.verification.concurrency import run_for_each
 
+_Value = TypeVar("_Value")
+
+MAX_CONCURRENT_BROKERS = 16
+"""How many brokers are compared at a time, and how many leaders each comparison asks at a time.
+
+Each pair of a broker and a leader takes a connection, so a large cluster could otherwise exhaust the file descriptors.
+"""
 _CLOCK_SKEW_S = 60
 """Records that expire within this time count as expired, since the broker's clock may be ahead of ours."""
 _EPOCHS_OF_A_STOP = 1
@@ -125,25 +132,30 @@ class FirstOffsets:
             else:
                 offsets[key] = offset
         trimmed = [state for state in states if offsets.get(state.key, 0) > 0]
-        leader_offsets = await self._read_at_leaders([state for state in trimmed if state.leader != self._node_id])
+        followed = [state for state in trimmed if state.leader != self._node_id]
+        # A broker that no longer leads may have adopted the very offset that is in question.
+        leader_offsets = await self._read_at_leaders(partial(ReplicaLogs.read_first_offsets, as_leader=True), followed)
         for state in trimmed:
             self._classify(state, offsets[state.key], leader_offsets.get(state.key))
         await self._judge_suspects()
         result.intact = {key: offsets[key] for key in offsets.keys() - result.losses.keys() - result.doubts.keys()}
         return result
 
-    async def _read_at_leaders(self, states: Sequence[PartitionState]) -> dict[PartitionKey, int | Unknown]:
-        offsets: dict[PartitionKey, int | Unknown] = {}
+    async def _read_at_leaders(
+        self,
+        read: Callable[[ReplicaLogs, list[PartitionKey]], Awaitable[dict[PartitionKey, _Value]]],
+        states: Sequence[PartitionState],
+    ) -> dict[PartitionKey, _Value]:
+        """Call ``read`` concurrently for each leader with its partitions, and merge the results."""
+        results: dict[PartitionKey, _Value] = {}
         limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
 
-        async def read(leader: tuple[ReplicaLogs, list[PartitionKey]]) -> None:
-            logs, keys = leader
+        async def ask(leader: tuple[ReplicaLogs, list[PartitionKey]]) -> None:
             async with limiter:
-                # A broker that no longer leads may have adopted the very offset that is in question.
-                offsets.update(await logs.read_first_offsets(keys, as_leader=True))
+                results.update(await read(*leader))
 
-        await run_for_each(read, self._group_by_leader(states))
-        return offsets
+        await run_for_each(ask, self._group_by_leader(states))
+        return results
 
     def _group_by_leader(self, states: Sequence[PartitionState]) -> list[tuple[ReplicaLogs, list[PartitionKey]]]:
         keys_by_id: dict[int, list[PartitionKey]] = {}
@@ -208,10 +220,8 @@ class FirstOffsets:
         # The time is taken last, so that it covers each deletion that the offsets and the sizes show.
         max_ages = {topic: retention.max_age_ms for topic, retention in known.items()}
         cutoffs = {topic: find_cutoff(age, _CLOCK_SKEW_S) for topic, age in max_ages.items() if age is not None}
-        records: dict[PartitionKey, RecordPosition | Unknown] = {}
         followed = [trim.state for trim in trims if not trim.is_adopted and trim.state.topic in cutoffs]
-        for logs, keys in self._group_by_leader(followed):
-            records |= await logs.find_records(keys, cutoffs)
+        records = await self._read_at_leaders(partial(ReplicaLogs.find_records, cutoffs=cutoffs), followed)
 
         verdicts: dict[PartitionKey, bool | Unknown] = {}
         for trim in trims:

@@ -9,11 +9,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import NamedTuple
 
-import trio
-
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState
 from kafkaupgrade.rollout.cluster.replica_logs import ReplicaLogs
@@ -37,12 +34,10 @@ async def survey_followers(access: ClusterAccess, facts: ClusterFacts, states: I
             states_by_id.setdefault(node_id, []).append(state)
     offsets_by_id: dict[int, dict[PartitionKey, int]] = {}
     survey = Survey(ahead={}, unread={})
-    limiter = trio.CapacityLimiter(MAX_CONCURRENT_BROKERS)
 
     async def read(node_id: int) -> None:
         keys = [state.key for state in states_by_id[node_id]]
-        async with limiter:
-            offsets = await ReplicaLogs(access, facts, node_id).read_first_offsets(keys)
+        offsets = await ReplicaLogs(access, facts, node_id).read_first_offsets(keys)
         offsets_by_id[node_id] = {key: offset for key, offset in offsets.items() if isinstance(offset, int)}
         if reasons := [offset for offset in offsets.values() if isinstance(offset, Unknown)]:
             survey.unread[node_id] = reasons[0]

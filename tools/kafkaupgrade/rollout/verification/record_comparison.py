@@ -17,14 +17,13 @@ from kafkaupgrade.checks.findings import Finding, Rule, RuleResult, Severity
 from kafkaupgrade.facts.gate_terms import EXEMPT_TOPICS, NO_KEEP_RECORDS
 from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
-from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
 from kafkaupgrade.rollout.cluster.access import ClusterAccess
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionKey, PartitionState, read_partitions
 from kafkaupgrade.rollout.cluster.replica_logs import LEADER_HAS_MOVED
 from kafkaupgrade.rollout.state.records import State
 from kafkaupgrade.rollout.verification.concurrency import run_for_each
 from kafkaupgrade.rollout.verification.config_comparison import record_settings
-from kafkaupgrade.rollout.verification.first_offsets import Comparison, FirstOffsets, Trim
+from kafkaupgrade.rollout.verification.first_offsets import MAX_CONCURRENT_BROKERS, Comparison, FirstOffsets, Trim
 from kafkaupgrade.rollout.verification.known_losses import identify_replica, is_accepted, list_lost_starts
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
 from kafkaupgrade.rollout.verification.rejected_retentions import RejectedRetention, list_rejected_retentions

@@ -13,14 +13,13 @@ import trio
 
 from kafkaproto.client import ClientError
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.inspection.log_directories import MAX_CONCURRENT_BROKERS
 from kafkaupgrade.rollout.cluster.partition_requests import PartitionState, read_partitions
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import StepError
 from kafkaupgrade.rollout.events import EventKind
 from kafkaupgrade.rollout.verification.check import StoppingNode
 from kafkaupgrade.rollout.verification.concurrency import run_for_each
-from kafkaupgrade.rollout.verification.first_offsets import FirstOffsets
+from kafkaupgrade.rollout.verification.first_offsets import MAX_CONCURRENT_BROKERS, FirstOffsets
 from kafkaupgrade.rollout.verification.known_losses import BrokerLosses, identify_replica, settle_older_losses
 from kafkaupgrade.rollout.verification.offset_survey import survey_followers
 from kafkaupgrade.rollout.verification.replica_repair import build_loss_report
