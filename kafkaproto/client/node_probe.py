@@ -22,9 +22,6 @@ from kafkaproto.protocol.addresses import Address, parse_voter
 
 T = TypeVar("T")
 
-_CONCURRENCY = 32
-"""The maximum number of nodes that are probed at the same time."""
-
 StaticConfigCache = MutableMapping[Connection, dict[str, str | None]]
 """The static configs that were read on each connection. They change only at a restart, which ends the connection."""
 
@@ -52,7 +49,6 @@ async def probe_members(
     probes: dict[int, Probe] = {}
     failures: dict[int, ClientError] = {}
     known_configs = {} if cache is None else cache
-    limiter = trio.CapacityLimiter(_CONCURRENCY)
 
     async def read_configs(node_id: int, connection: Connection, deadline: float) -> dict[str, str | None] | None:
         cached = known_configs.get(connection)
@@ -62,23 +58,22 @@ async def probe_members(
         return await _read_static_configs(connection, node_id, deadline)
 
     async def probe(node_id: int) -> None:
-        async with limiter:
-            # A broker's first listener may be firewalled, so each address has its own deadline.
-            for address in addresses[node_id]:
-                deadline = discovery.pool.make_node_deadline()
-                try:
-                    found = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
-                    # The search for another node may close that connection at any time.
-                    read = partial(read_configs, node_id)
-                    connection, static_configs = await discovery.ask(found.address, read, deadline)
-                except ClientError as error:
-                    failures.setdefault(node_id, error)
-                    continue
-                if static_configs is not None:
-                    known_configs[connection] = static_configs
-                probes[node_id] = Probe(connection.address, connection.versions, static_configs)
-                failures.pop(node_id, None)
-                return
+        # A broker's first listener may be firewalled, so each address has its own deadline.
+        for address in addresses[node_id]:
+            deadline = discovery.pool.make_node_deadline()
+            try:
+                found = await discovery.connect_to_node(role, node_id, [address], deadline, confirm=True)
+                # The search for another node may close that connection at any time.
+                read = partial(read_configs, node_id)
+                connection, static_configs = await discovery.ask(found.address, read, deadline)
+            except ClientError as error:
+                failures.setdefault(node_id, error)
+                continue
+            if static_configs is not None:
+                known_configs[connection] = static_configs
+            probes[node_id] = Probe(connection.address, connection.versions, static_configs)
+            failures.pop(node_id, None)
+            return
 
     async with trio.open_nursery() as nursery:
         for node_id in addresses:
