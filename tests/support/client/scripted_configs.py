@@ -65,6 +65,20 @@ def make_describe_handler(
     return respond
 
 
+def echo_resource_names(request: Request) -> Message:
+    """Respond to DescribeConfigs with one config for each resource, whose value is the resource's name."""
+    assert isinstance(request.body, DescribeConfigsRequest)
+    results = [
+        DescribeConfigsResult(
+            resource_type=resource.resource_type,
+            resource_name=resource.resource_name,
+            configs=[DescribeConfigsResourceResult(name="name", value=resource.resource_name)],
+        )
+        for resource in request.body.resources
+    ]
+    return DescribeConfigsResponse(results=results)
+
+
 def make_alter_handler(error: int = ErrorCode.NONE, message: str | None = None) -> Callable[[Request], Message]:
     """Return an IncrementalAlterConfigs handler that reports this result for any resource."""
 
