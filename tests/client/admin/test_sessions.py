@@ -123,6 +123,18 @@ async def test_second_reauthentication_within_a_second_is_replaced_by_a_new_conn
     assert len(cluster.list_requests(LEADER, ApiKey.SASL_HANDSHAKE)) == 3
 
 
+async def test_describe_features_reauthenticates_first_if_that_is_due(cluster, mock_clock):
+    cluster.script(LEADER, ApiKey.SASL_AUTHENTICATE, SaslAuthenticateResponse(session_lifetime_ms=1000))
+    admin = cluster.make_client(LEADER, login=LOGIN)
+    await admin.describe_features()
+    received = cluster.endpoints[LEADER].received
+    received.clear()
+    mock_clock.jump(1)
+    await admin.describe_features()
+    expected_keys = [ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE, ApiKey.API_VERSIONS]
+    assert [request.api_key for request in received] == expected_keys
+
+
 async def test_failed_reauthentication_closes_the_connection(cluster, mock_clock):
     rejection = SaslAuthenticateResponse(error_code=ErrorCode.SASL_AUTHENTICATION_FAILED)
     cluster.script(LEADER, ApiKey.SASL_AUTHENTICATE, SaslAuthenticateResponse(session_lifetime_ms=1000), rejection)
