@@ -139,6 +139,13 @@ def test_controller_cannot_list_entities(nodes: Cluster, entity_type: str) -> No
     assert f"can't list {entity_type}" in err
 
 
+def test_all_topics_are_described_in_one_request(nodes: Cluster) -> None:
+    code, out, _ = run(*nodes.at_broker, "--entity-type", "topics", "--describe")
+    assert code == 0
+    assert out.splitlines() == ["Dynamic configs for topic a are:", "Dynamic configs for topic b are:"]
+    assert nodes.first_broker.keys().count(ApiKey.DESCRIBE_CONFIGS) == 1
+
+
 def test_controller_describes_all_configs_of_a_named_topic(nodes: Cluster) -> None:
     code, out, _ = run(*nodes.at_controller, "--topic", "a", "--describe", "--all")
     assert code == 0
