@@ -33,6 +33,15 @@ def test_properties_file_is_parsed_and_unknown_settings_are_collected(tmp_path: 
     )
 
 
+@pytest.mark.parametrize(
+    "properties", [{"metadata.cluster.check.enable": "false"}, {"bootstrap.resolve.timeout.ms": "1000"}]
+)
+def test_tuning_setting_is_known_and_has_no_effect(properties: dict[str, str]) -> None:
+    config = ClientConfig.from_properties(properties)
+    assert config.unknown_settings == ()
+    assert config == ClientConfig()
+
+
 def test_long_request_timeout_raises_the_default_api_timeout() -> None:
     config = ClientConfig.from_properties({"request.timeout.ms": "90000"})
     assert config.default_api_timeout_ms == 90_000
