@@ -3,11 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
-from typing import TypeVar
+from typing import TypeVar, cast
 
 import trio
 
-from kafkaproto.client.errors import ClientError
+from kafkaproto.client.errors import ClientError, ConnectionClosedError
 from kafkaproto.common.event_loops import unwrap_exception_group
 
 K = TypeVar("K")
@@ -34,11 +34,11 @@ async def gather_outcomes(function: Callable[[K], Awaitable[T]], items: Iterable
 async def gather(function: Callable[[K], Awaitable[T]], items: Iterable[K]) -> list[T]:
     """Call ``function`` with all items at once, and return the results in order.
 
-    All calls run to their end. Then the ``ClientError`` of the first item that has one is raised.
+    All calls run to their end. Then the ``ClientError`` of the first item that has one is raised. A
+    ``ConnectionClosedError`` comes last, since it may only be the effect of another item's error.
     """
-    results = []
-    for outcome in await gather_outcomes(function, items):
-        if isinstance(outcome, ClientError):
-            raise outcome
-        results.append(outcome)
-    return results
+    outcomes = await gather_outcomes(function, items)
+    errors = [outcome for outcome in outcomes if isinstance(outcome, ClientError)]
+    if errors:
+        raise min(errors, key=lambda error: isinstance(error, ConnectionClosedError))
+    return cast("list[T]", outcomes)

@@ -8,7 +8,8 @@ Shortly before a SASL session expires, the next request is preceded by reauthent
 for another, the connection closes instead.
 
 After a response with a throttle time, nothing is sent for that long (KIP-219). The node has muted the connection, and
-would execute a waiting request later, even after its call has failed.
+would execute a waiting request later, even after its call has failed. Only a read can reach a muted connection: one
+that was sent before that response was read, or after it was skipped for a cancelled call.
 """
 
 from __future__ import annotations
@@ -186,8 +187,9 @@ class Connection:
         Without ``version``, the request is sent in the version that ``version_of`` returns.
 
         Before anything is sent, it raises ``UnsupportedByServerError``, ``UnsupportedVersionError`` for a field that
-        the version lacks, ``ConfigError`` for a value that can't be encoded, or ``ThrottledError``. It also raises
-        ``ConnectionLostError``, ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
+        the version lacks, ``ConfigError`` for a value that can't be encoded, ``ThrottledError``, or
+        ``NodeUnreachableError`` if earlier requests take until the deadline. It also raises ``ConnectionLostError``,
+        ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
         require_matching_types(message, answer)
         if version is None:
@@ -247,9 +249,9 @@ class Connection:
         """
         pipeline = self._pipeline
         while True:
-            await pipeline.take_turn()
+            await pipeline.take_turn(deadline)
             if must_be_idle or self._is_retired or trio.current_time() >= self._reauthenticate_at:
-                await pipeline.wait_for_responses()
+                await pipeline.wait_for_responses(deadline)
                 if self._is_retired:
                     await self.aclose()
                 if not self.is_throttled and trio.current_time() >= self._reauthenticate_at:

@@ -22,6 +22,7 @@ from kafkaproto.client.errors import (
     AuthenticationError,
     ConnectionClosedError,
     ConnectionLostError,
+    NodeUnreachableError,
     ProtocolError,
 )
 from kafkaproto.client.tls import raise_refusal
@@ -75,14 +76,14 @@ class Pipeline:
         if is_waiting and isinstance(transport, trio.SocketStream) and transport.socket.is_readable():
             await self.aclose()
 
-    async def take_turn(self) -> None:
+    async def take_turn(self, deadline: float) -> None:
         """Wait until no other task is sending."""
         await trio.lowlevel.checkpoint_if_cancelled()
         try:
             # Unlike ``acquire``, this saves a pass of the event loop, which is a large part of a small call.
             self._turn.acquire_nowait()
         except trio.WouldBlock:
-            await self._turn.acquire()
+            await self._wait_for(self._turn, deadline)
         self._sender = trio.lowlevel.current_task()
 
     def end_turn(self) -> None:
@@ -91,14 +92,21 @@ class Pipeline:
             self._sender = None
             self._turn.release()
 
-    async def wait_for_responses(self) -> None:
+    async def wait_for_responses(self, deadline: float) -> None:
         """Wait until every request has its response, or the connection is closed. The caller holds the turn."""
         if self._receiving.locked():
             try:
-                async with self._receiving:
-                    pass
+                await self._wait_for(self._receiving, deadline)
+                self._receiving.release()
             finally:
                 await self._close_if_abandoned()
+
+    async def _wait_for(self, lock: trio.StrictFIFOLock, deadline: float) -> None:
+        """Acquire a lock before a request is sent. A timeout here changes nothing, and leaves the connection open."""
+        with trio.move_on_at(deadline):
+            await lock.acquire()
+            return
+        raise NodeUnreachableError(self._address, "earlier requests got no response in time")
 
     async def exchange(self, frame: bytes, api: str, deadline: float, *, is_read: bool) -> bytes:
         """Send a request frame, and return the frame of its response.

@@ -7,7 +7,7 @@ import pytest
 import trio
 from trio.testing import wait_all_tasks_blocked
 
-from kafkaproto.client import Address, ConnectionLostError
+from kafkaproto.client import Address, ConnectionLostError, NodeUnreachableError
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -170,3 +170,17 @@ async def test_list_groups_asks_all_brokers_before_any_responds(nursery, cluster
 
     nursery.start_soon(respond_once_all_are_asked)
     assert await cluster.make_client(BROKER_ADDRESS).list_groups() == ["a", "c", "moving"]
+
+
+@pytest.mark.parametrize("first_call", ["read", "request"])
+async def test_request_that_waits_for_an_earlier_one_fails_unsent_at_its_deadline(
+    cluster, broker, nursery, autojump_clock, first_call
+):
+    connection = await cluster.open_connection(BROKER_ADDRESS)
+    request = DescribeConfigsRequest(resources=[DescribeConfigsResource(resource_name="orders")])
+    nursery.start_soon(getattr(connection, first_call), request, DescribeConfigsResponse)
+    await trio.sleep(1)
+    with pytest.raises(NodeUnreachableError, match="earlier requests got no response in time"):
+        await connection.request(request, DescribeConfigsResponse, deadline=3)
+    assert trio.current_time() == 3
+    assert not connection.closed

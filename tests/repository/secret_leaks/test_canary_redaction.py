@@ -13,7 +13,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.kafka import kafka_configs
 from tests.support.client import scripted_configs
-from tests.support.client.scripted_configs import Cluster, build_alter_response
+from tests.support.client.scripted_configs import Cluster, make_alter_handler
 from tests.support.codec.canary import CANARY, SECRET_NAMES
 
 pytestmark = pytest.mark.extended
@@ -48,7 +48,7 @@ def test_usage_error_still_names_the_option(arguments, message, capsys):
 @pytest.mark.parametrize("name", SECRET_NAMES)
 def test_secret_in_a_server_error_is_hidden(name: str, nodes: Cluster, capsys: Capture) -> None:
     """Other servers may repeat a value. Values that are not secret stay, as do words that merely contain one."""
-    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response(
+    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = make_alter_handler(
         ErrorCode.INVALID_CONFIG, f"{name}={CANARY}, '{CANARY}' is no good; not {CANARY}s, nor 7 or 77"
     )
     arguments = [*nodes.at_controller, "--broker-defaults", "--alter", "--add-config"]
@@ -60,7 +60,7 @@ def test_secret_in_a_server_error_is_hidden(name: str, nodes: Cluster, capsys: C
 
 @pytest.mark.parametrize("name", SECRET_NAMES)
 def test_value_sent_for_an_ordinary_config_stays_in_a_server_error(name, nodes, capsys):
-    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response(
+    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = make_alter_handler(
         ErrorCode.INVALID_CONFIG, f"{name}={CANARY}, '{CANARY}' is no good"
     )
     arguments = [*nodes.at_controller, "--broker-defaults", "--alter", "--add-config"]
@@ -70,7 +70,7 @@ def test_value_sent_for_an_ordinary_config_stays_in_a_server_error(name, nodes, 
 
 def test_secret_that_starts_with_another_secret_is_hidden_completely(nodes: Cluster, capsys: Capture) -> None:
     """Hiding the shorter value first would break up the longer one, and show its end."""
-    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = build_alter_response(
+    nodes.controller.handlers[ApiKey.INCREMENTAL_ALTER_CONFIGS] = make_alter_handler(
         ErrorCode.INVALID_CONFIG, "'short and long' is no good"
     )
     arguments = [*nodes.at_controller, "--broker-defaults", "--alter", "--add-config"]
