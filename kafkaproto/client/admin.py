@@ -293,6 +293,11 @@ class AdminClient:
     @overload
     async def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
 
+    @overload
+    async def describe_configs(
+        self, resource: Iterable[Resource | str]
+    ) -> Mapping[Resource | str, Sequence[ConfigEntry] | ClientError]: ...
+
     @check_arguments
     async def describe_configs(
         self, resource: Resource | str | Iterable[K]
@@ -303,7 +308,7 @@ class AdminClient:
         or CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
 
         The error of a single resource is raised. For a list, the result maps each resource, as it was given, to its
-        configs or its error.
+        configs or its error. A type of resource that a node does not know fails all resources of that request.
         """
         if isinstance(resource, Resource | str):
             return get_only_result(await configs.describe_configs(self._router, [resource]))
@@ -318,6 +323,11 @@ class AdminClient:
     async def alter_configs(
         self, resource: Mapping[K, Changes], *, validate_only: bool = False
     ) -> Mapping[K, ClientError | None]: ...
+
+    @overload
+    async def alter_configs(
+        self, resource: Mapping[Resource | str, Changes], *, validate_only: bool = False
+    ) -> Mapping[Resource | str, ClientError | None]: ...
 
     @check_arguments
     async def alter_configs(

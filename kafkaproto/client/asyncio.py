@@ -223,6 +223,11 @@ class AdminClient(Asyncio):
     @overload
     async def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
 
+    @overload
+    async def describe_configs(
+        self, resource: Iterable[Resource | str]
+    ) -> Mapping[Resource | str, Sequence[ConfigEntry] | ClientError]: ...
+
     async def describe_configs(
         self, resource: Resource | str | Iterable[K]
     ) -> Sequence[ConfigEntry] | Mapping[K, Sequence[ConfigEntry] | ClientError]:
@@ -232,7 +237,7 @@ class AdminClient(Asyncio):
         or CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
 
         The error of a single resource is raised. For a list, the result maps each resource, as it was given, to its
-        configs or its error.
+        configs or its error. A type of resource that a node does not know fails all resources of that request.
         """
         return await self._do(
             cast(
@@ -251,6 +256,11 @@ class AdminClient(Asyncio):
     async def alter_configs(
         self, resource: Mapping[K, Changes], *, validate_only: bool = False
     ) -> Mapping[K, ClientError | None]: ...
+
+    @overload
+    async def alter_configs(
+        self, resource: Mapping[Resource | str, Changes], *, validate_only: bool = False
+    ) -> Mapping[Resource | str, ClientError | None]: ...
 
     async def alter_configs(
         self,

@@ -221,6 +221,11 @@ class AdminClient(Blocking):
     @overload
     def describe_configs(self, resource: Iterable[K]) -> Mapping[K, Sequence[ConfigEntry] | ClientError]: ...
 
+    @overload
+    def describe_configs(
+        self, resource: Iterable[Resource | str]
+    ) -> Mapping[Resource | str, Sequence[ConfigEntry] | ClientError]: ...
+
     def describe_configs(
         self, resource: Resource | str | Iterable[K]
     ) -> Sequence[ConfigEntry] | Mapping[K, Sequence[ConfigEntry] | ClientError]:
@@ -230,7 +235,7 @@ class AdminClient(Blocking):
         or CLUSTER_AUTHORIZATION_FAILED, and ``NotReadyError`` if no node of that id is listed.
 
         The error of a single resource is raised. For a list, the result maps each resource, as it was given, to its
-        configs or its error.
+        configs or its error. A type of resource that a node does not know fails all resources of that request.
         """
         return self._do(
             cast(
@@ -247,6 +252,11 @@ class AdminClient(Blocking):
     def alter_configs(
         self, resource: Mapping[K, Changes], *, validate_only: bool = False
     ) -> Mapping[K, ClientError | None]: ...
+
+    @overload
+    def alter_configs(
+        self, resource: Mapping[Resource | str, Changes], *, validate_only: bool = False
+    ) -> Mapping[Resource | str, ClientError | None]: ...
 
     def alter_configs(
         self,

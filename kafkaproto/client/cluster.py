@@ -6,9 +6,7 @@ from functools import partial
 
 from kafkaproto.client.cluster_description import BROKERS
 from kafkaproto.client.connection import restart_if_closed
-from kafkaproto.client.errors import (
-    ConfigError,
-)
+from kafkaproto.client.errors import ConfigError
 from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.views import ClusterDescription, Node, NodeApiVersions
 

@@ -22,14 +22,10 @@ from kafkaproto.client.config_views import ConfigChange, ConfigEntry, EntryConve
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import ClientError, ConfigError, UnsupportedByServerError
 from kafkaproto.client.item_calls import Connect, call_for_groups, find_error, order_by_name
+from kafkaproto.client.record_limit import split_by_records
 from kafkaproto.client.redaction import redact_messages, select_secret_names
 from kafkaproto.client.router import RequestRouter
-from kafkaproto.common.constants import (
-    MIN_INSYNC_REPLICAS,
-    RECORDS_MAX,
-    ConfigOperation,
-    ConfigResourceType,
-)
+from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, ConfigOperation, ConfigResourceType
 from kafkaproto.messages import (
     DescribeConfigsRequest,
     DescribeConfigsResponse,
@@ -102,7 +98,7 @@ async def alter_configs(
     groups = [
         (_choose_connect(router, node_id), request_keys)
         for node_id, node_keys in _group_by_node(configs, own_types).items()
-        for request_keys in _split_by_records(node_keys, configs)
+        for request_keys in split_by_records(node_keys, lambda key: _count_records(configs[key]))
     ]
     results = await call_for_groups(router, api, groups, send, writes=not validate_only)
     return {resource: results[key] for resource, key in keys.items()}
@@ -156,19 +152,9 @@ def _choose_connect(router: RequestRouter, node_id: int | None) -> Connect:
     return router.connect_for_writing if node_id is None else partial(router.connect_to_listed, node_id)
 
 
-def _split_by_records(keys: Iterable[_Key], configs: Mapping[_Key, Sequence[AlterableConfig]]) -> list[list[_Key]]:
-    """Divide the resources among requests, since Kafka rejects a whole request that would write too many records."""
-    requests: list[list[_Key]] = []
-    total = 0
-    for key in keys:
-        # A change of min.insync.replicas also writes a record that clears the eligible leader replicas.
-        record_count = sum([2 if config.name == MIN_INSYNC_REPLICAS else 1 for config in configs[key]])
-        total += record_count
-        if not requests or total > RECORDS_MAX:
-            requests.append([])
-            total = record_count
-        requests[-1].append(key)
-    return requests
+def _count_records(configs: Iterable[AlterableConfig]) -> int:
+    # A change of min.insync.replicas also writes a record that clears the eligible leader replicas.
+    return sum([2 if config.name == MIN_INSYNC_REPLICAS else 1 for config in configs])
 
 
 def _build_changes(changes: Changes) -> list[AlterableConfig]:
@@ -197,6 +183,4 @@ def _redact_error_messages(
 
     failures = [result for result in response.responses if result.error_message and _get_key(result) in configs]
     secrets = map(list_secrets, map(_get_key, failures))
-    messages = redact_messages([result.error_message or "" for result in failures], secrets)
-    for result, message in zip(failures, messages, strict=True):
-        result.error_message = message
+    redact_messages(failures, secrets)

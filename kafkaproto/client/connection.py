@@ -28,6 +28,7 @@ from kafkaproto.client.errors import (
     ConfigError,
     ConnectionClosedError,
     ConnectionLostError,
+    NodeUnreachableError,
     ProtocolError,
     ThrottledError,
     UnsupportedByServerError,
@@ -188,7 +189,7 @@ class Connection:
 
         Before anything is sent, it raises ``UnsupportedByServerError``, ``UnsupportedVersionError`` for a field that
         the version lacks, ``ConfigError`` for a value that can't be encoded, ``ThrottledError``, or
-        ``NodeUnreachableError`` if earlier requests take until the deadline. It also raises ``ConnectionLostError``,
+        ``NodeUnreachableError`` if the deadline has passed meanwhile. It also raises ``ConnectionLostError``,
         ``ProtocolError``, or ``AuthenticationError`` on reauthentication.
         """
         require_matching_types(message, answer)
@@ -305,6 +306,9 @@ class Connection:
         api = message.NAME.removesuffix("Request")
         if self.closed:
             raise ConnectionClosedError(self.address)
+        if trio.current_time() >= deadline:
+            # A timeout within the exchange would close the connection, and leave the outcome unknown.
+            raise NodeUnreachableError(self.address, "the call had no time left to send its request")
 
         correlation_id = self._pipeline.sent_count % _CORRELATION_ID_LIMIT
         # Encoded before anything is sent, so that a message which can't be encoded leaves the connection usable.

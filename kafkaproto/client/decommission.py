@@ -17,13 +17,7 @@ import trio
 from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.decommission_guards import Guards, raise_as_guard_error
-from kafkaproto.client.errors import (
-    AdminError,
-    ClientError,
-    GuardError,
-    OutcomeUnknownError,
-    UnsupportedByServerError,
-)
+from kafkaproto.client.errors import AdminError, ClientError, GuardError, OutcomeUnknownError, UnsupportedByServerError
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.quorum_info import QuorumInfo
 from kafkaproto.client.registrations import Registrations, get_feature_ranges, read_registrations

@@ -59,7 +59,7 @@ class ConfigError(ClientError):
 
 
 class NodeUnreachableError(ClientError):
-    """The client could not connect to ``address``."""
+    """The client could not connect to ``address``, or could not send its request there in time."""
 
     def __init__(self, address: Address, reason: str) -> None:
         self.address = address

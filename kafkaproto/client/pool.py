@@ -5,6 +5,7 @@ Addresses are the names that TLS verifies. ``ClientConfig.connect_to`` only chan
 
 from __future__ import annotations
 
+import copy
 import ssl
 from collections import defaultdict
 from collections.abc import AsyncIterator, Callable, Collection
@@ -38,6 +39,8 @@ class ConnectionPool:
         self._address_map = AddressMap.parse(config.connect_to)
         self._connections: dict[Address, Connection] = {}
         self._connect_locks: defaultdict[Address, trio.Lock] = defaultdict(trio.Lock)
+        # The last failure to connect. Each task gets its own copy, since a call adds notes to its error.
+        self._failures: dict[Address, ClientError] = {}
 
     async def aclose(self) -> None:
         """Close all connections. The pool can be used again."""
@@ -101,12 +104,32 @@ class ConnectionPool:
             if not connection.closed:
                 return connection
 
-        # Tasks that want the same node wait for one connection; different nodes don't wait for each other.
-        async with self._connect_locks[address]:
-            connection = self._connections.get(address)
-            if connection is None or connection.closed:
-                connection = self._connections[address] = await self._open_plain(address, deadline)
-            return connection
+        # Tasks that want the same node wait for one attempt; different nodes don't wait for each other.
+        earlier_failure = self._failures.get(address)
+        with trio.move_on_at(deadline) as wait:
+            async with self._connect_locks[address]:
+                # The attempt has its own errors for a timeout.
+                wait.deadline = float("inf")
+                connection = self._connections.get(address)
+                if connection is not None and not connection.closed:
+                    return connection
+                failure = self._failures.get(address)
+                if failure is not None and failure is not earlier_failure:
+                    # If each task waited for a hung node in turn, the later ones would have no time for another node.
+                    raise copy.copy(failure)
+                return await self._open_shared(address, deadline)
+        raise NodeUnreachableError(address, "no connection in time")
+
+    async def _open_shared(self, address: Address, deadline: float) -> Connection:
+        """Open the connection that all tasks share, and record a failure for the tasks that wait."""
+        try:
+            connection = self._connections[address] = await self._open_plain(address, deadline)
+        except ClientError as error:
+            # A task with a later deadline may still succeed.
+            if trio.current_time() < deadline:
+                self._failures[address] = copy.copy(error)
+            raise
+        return connection
 
     def is_throttled(self, address: Address) -> bool:
         """Return whether a request to this address would first wait for a throttle time."""

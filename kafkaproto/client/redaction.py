@@ -5,8 +5,13 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
+from typing import Protocol
 
 from kafkaproto.common.constants import ConfigResourceType
+
+
+class _Failure(Protocol):
+    error_message: str | None
 
 
 def select_secret_names(names: Iterable[str], resource_type: ConfigResourceType) -> set[str]:
@@ -28,13 +33,14 @@ def redact_values(text: str, values: Iterable[str | None]) -> str:
     return text
 
 
-def redact_messages(messages: Sequence[str], secrets: Iterable[Iterable[str | None]]) -> list[str]:
-    """Redact the error messages of a request's items. ``secrets`` has the secret values of each item.
+def redact_messages(failures: Sequence[_Failure], secrets: Iterable[Iterable[str | None]]) -> None:
+    """Redact the error messages of a response's items, in place. ``secrets`` has the secret values of each item.
 
     An error of the whole request is repeated for each item, and may quote a config of any of them.
     """
     secrets_by_message: defaultdict[str, set[str | None]] = defaultdict(set)
-    for message, values in zip(messages, secrets, strict=True):
-        secrets_by_message[message].update(values)
+    for failure, values in zip(failures, secrets, strict=True):
+        secrets_by_message[failure.error_message or ""].update(values)
     redacted = {message: redact_values(message, values) for message, values in secrets_by_message.items()}
-    return [redacted[message] for message in messages]
+    for failure in failures:
+        failure.error_message = redacted[failure.error_message or ""]

@@ -162,9 +162,7 @@ def _redact_error_messages(response: CreateTopicsResponse, topics: Mapping[str, 
         [format_value(value) for name, value in topics[result.name].configs.items() if name in secret_names]
         for result in failures
     )
-    messages = redact_messages([result.error_message or "" for result in failures], secrets)
-    for result, message in zip(failures, messages, strict=True):
-        result.error_message = message
+    redact_messages(failures, secrets)
 
 
 def _index_by_name(topics: Iterable[NewTopic | str]) -> dict[str, NewTopic]:

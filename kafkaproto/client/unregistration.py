@@ -12,11 +12,7 @@ from functools import partial
 from kafkaproto.client.cluster import describe_cluster
 from kafkaproto.client.cluster_description import BROKERS, CONTROLLERS, FENCED_BROKERS_FIRST_VERSION
 from kafkaproto.client.connection import restart_if_closed
-from kafkaproto.client.errors import (
-    ClientError,
-    ConfigError,
-    UnsupportedByServerError,
-)
+from kafkaproto.client.errors import ClientError, ConfigError, UnsupportedByServerError
 from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.verification import Verifier, send_and_verify, wait_for_change
 from kafkaproto.client.views import Decommission

@@ -8,11 +8,7 @@ from contextlib import suppress
 import trio
 
 from kafkaproto.client.cluster_description import BROKERS
-from kafkaproto.client.errors import (
-    AdminError,
-    ClientError,
-    OutcomeUnknownError,
-)
+from kafkaproto.client.errors import AdminError, ClientError, OutcomeUnknownError
 from kafkaproto.client.observation import Observation
 from kafkaproto.client.router import RequestRouter
 from kafkaproto.client.write_journal import find_written_api

@@ -307,7 +307,6 @@ async def _list_endpoints(router: RequestRouter, arguments: argparse.Namespace) 
 
 
 async def _print_api_versions(router: RequestRouter, arguments: argparse.Namespace) -> int:
-
     from kafkaproto.client.cluster import describe_cluster, read_api_versions
     from kafkaproto.client.concurrency import gather_outcomes
     from kafkaproto.tools.kafka.cluster_text import api_versions_lines

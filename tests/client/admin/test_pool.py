@@ -9,6 +9,7 @@ import trio
 
 from kafkaproto.client import ClientConfig, NodeUnreachableError
 from kafkaproto.client.pool import ConnectionPool
+from kafkaproto.messages import UnregisterBrokerRequest, UnregisterBrokerResponse
 from tests.support.client.scripted import HANG, SCHEMAS, ScriptedNode
 from tests.support.client.scripted_cluster import FOLLOWER, LEADER, NO_DEADLINE
 
@@ -67,3 +68,44 @@ async def test_connection_that_the_node_has_closed_is_replaced(nursery):
         await trio.testing.wait_all_tasks_blocked()
         await node_streams[0].send_eof()
         assert await pool.connect(LEADER, NO_DEADLINE) is not first_connection
+
+
+async def connect_all(pool, deadlines):
+    """Connect to the leader once for each deadline, starting in order, and return when each attempt has failed."""
+    failure_times = []
+
+    async def connect(deadline):
+        with pytest.raises(NodeUnreachableError):
+            await pool.connect(LEADER, deadline)
+        failure_times.append(trio.current_time())
+
+    async with trio.open_nursery() as nursery:
+        for deadline in deadlines:
+            nursery.start_soon(connect, deadline)
+            await trio.testing.wait_all_tasks_blocked()
+    return failure_times
+
+
+@pytest.mark.parametrize(
+    ("deadlines", "failure_times", "attempt_count"),
+    [
+        pytest.param([60, 60, 60], [SETUP_TIMEOUT_S] * 3, 1, id="waiting tasks share the failure"),
+        pytest.param([60, 1], [1, SETUP_TIMEOUT_S], 1, id="wait ends at its own deadline"),
+        pytest.param([1, 60], [1, 1 + SETUP_TIMEOUT_S], 2, id="early deadline is no failure of the node"),
+    ],
+)
+async def test_tasks_wait_for_one_attempt_at_a_hung_node(
+    cluster, autojump_clock, deadlines, failure_times, attempt_count
+):
+    cluster.endpoints[LEADER] = HANG
+    pool = cluster.make_discovery(LEADER, connection_setup_timeout_ms=SETUP_TIMEOUT_MS).pool
+    assert await connect_all(pool, deadlines) == failure_times
+    assert cluster.attempts == [LEADER] * attempt_count
+
+
+async def test_request_after_its_deadline_is_not_sent_and_leaves_the_connection_open(cluster, mock_clock):
+    connection = await cluster.open_connection(LEADER)
+    with pytest.raises(NodeUnreachableError, match="no time left"):
+        await connection.request(UnregisterBrokerRequest(), UnregisterBrokerResponse, deadline=0)
+    assert not connection.closed
+    assert cluster.endpoints[LEADER].keys() == []

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterable, Sequence
+from collections.abc import Sequence
 from typing import TYPE_CHECKING, TypeVar
 
-from kafkaproto.common.constants import RECORDS_MAX, SecurityProtocol
+from kafkaproto.client.record_limit import split_by_records
+from kafkaproto.common.constants import SecurityProtocol
 from kafkaproto.messages import (
     ControllerRegistrationRequest,
     ControllerRegistrationResponse,
@@ -41,23 +42,9 @@ async def write_initial_state(plan: Plan, leader: Address) -> None:
         response = await _send(leader, request, ControllerRegistrationResponse, subject)
         _check(subject, response.error_code, response.error_message)
 
-    for topics in _split_into_requests(first.configs.topics):
+    for topics in split_by_records(first.configs.topics, lambda topic: 1 + topic.partitions):
         first_broker_id = next(node.node_id for node in plan.nodes if node.is_broker)
         await _create_topics(leader, topics, first_broker_id)
-
-
-def _split_into_requests(topics: Iterable[InitialTopic]) -> list[list[InitialTopic]]:
-    """Group the topics so that no request needs more records than a controller writes at once."""
-    requests: list[list[InitialTopic]] = []
-    free_count = 0
-    for topic in topics:
-        record_count = 1 + topic.partitions
-        if record_count > free_count:
-            requests.append([])
-            free_count = RECORDS_MAX
-        requests[-1].append(topic)
-        free_count -= record_count
-    return requests
 
 
 async def _create_topics(leader: Address, topics: Sequence[InitialTopic], first_broker_id: int) -> None:
