@@ -15,7 +15,7 @@ from kafkaproto.client.concurrency import gather_outcomes
 from kafkaproto.client.connection import Connection
 from kafkaproto.client.errors import AdminError, ClientError, ConnectionLostError, ProtocolError
 from kafkaproto.client.observation import Observation
-from kafkaproto.client.router import RequestRouter, is_retriable, may_have_written
+from kafkaproto.client.router import RequestRouter, is_retriable, may_have_written, require_trio_client
 from kafkaproto.protocol.error_codes import ErrorCode
 
 K = TypeVar("K")
@@ -132,6 +132,7 @@ async def call_for_groups(
         connect, items = group
         return await call_for_items(router, api, items, send, writes=writes, connect=connect)
 
+    require_trio_client()
     outcomes = await gather_outcomes(call, groups)
     failures = [outcome for outcome in outcomes if isinstance(outcome, ClientError)]
     if failures and len(failures) == len(outcomes):

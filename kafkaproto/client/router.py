@@ -109,7 +109,7 @@ class RequestRouter:
         self.leader = LeaderFinder(self.discovery, by_fetch=finds_leader_by_fetch)
 
     async def __aenter__(self) -> Self:
-        _require_trio()
+        require_trio_client()
         return self
 
     async def __aexit__(self, *_: object) -> None:
@@ -193,7 +193,7 @@ class RequestRouter:
 
     def compute_deadline(self) -> float:
         """Return the deadline of a call that begins now."""
-        _require_trio()
+        require_trio_client()
         return trio.current_time() + self.config.default_api_timeout_ms / 1000
 
     async def call_with_retries(
@@ -347,7 +347,8 @@ def _parse_bootstrap(option: str, value: str | Address | Iterable[str | Address]
         raise ConfigError(option, str(error)) from None
 
 
-def _require_trio() -> None:
+def require_trio_client() -> None:
+    """Raise ``RuntimeError``, which names the client for asyncio, unless trio runs the calling code."""
     require_trio("kafkaproto.client.AdminClient", "kafkaproto.client.asyncio.AdminClient")
 
 

@@ -7,7 +7,6 @@ from collections import Counter
 from contextlib import AsyncExitStack
 from functools import partial
 
-from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.connection_options import add_command_config, add_connect_to
@@ -51,6 +50,7 @@ def _check_fork(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
 async def _run_checks(arguments: argparse.Namespace, schemas: SchemaSet) -> int:
     """Run all checks, print each result and the totals, and return the exit code."""
     from kafkaproto.client import ClientConfig
+    from kafkaproto.client.observer import MetadataObserver
     from kafkaproto.tools.inspect.fork_checks import ForkChecks, Status
 
     def create_client(config: ClientConfig) -> MetadataObserver:

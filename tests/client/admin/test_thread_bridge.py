@@ -23,7 +23,13 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller import MockController
 from mockcontroller.testing.plugin import MakeMockController
-from tests.support.client.scripted import SILENCE, ScriptedNode, ScriptedResponse, serve_over_tcp
+from tests.support.client.scripted import (
+    SILENCE,
+    ScriptedNode,
+    ScriptedResponse,
+    build_cluster_response,
+    serve_over_tcp,
+)
 
 UNREGISTERED_ID = 9990
 REQUEST = UnregisterControllerRequest(controller_id=UNREGISTERED_ID)
@@ -83,35 +89,25 @@ def test_threads_share_a_client_and_its_connection(mock_controller: MockControll
     assert len({request.peer for request in mock_controller.received}) == 1
 
 
-def make_silent_node(on_request: Callable[[], object]) -> ScriptedNode:
-    """Build a node that calls ``on_request`` for each DescribeCluster request, and never responds to it."""
-
-    def wait(_: Request) -> ScriptedResponse:
-        on_request()
-        return SILENCE
-
-    return ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: wait})
-
-
-async def cancel_call_in_flight(admin: for_asyncio.AdminClient, request_received: asyncio.Event) -> None:
-    call = asyncio.create_task(admin.describe_cluster())
-    await request_received.wait()
-    request_received.clear()
-    call.cancel()
-    with pytest.raises(asyncio.CancelledError):
-        await call
-
-
 def test_cancelled_asyncio_call_closes_its_connection() -> None:
     async def main() -> None:
         loop = asyncio.get_running_loop()
         request_received = asyncio.Event()
-        node = make_silent_node(lambda: loop.call_soon_threadsafe(request_received.set))
+
+        def ignore_first_request(_: Request) -> ScriptedResponse:
+            loop.call_soon_threadsafe(request_received.set)
+            node.handlers[ApiKey.DESCRIBE_CLUSTER] = build_cluster_response(1, (1, addresses[0]))
+            return SILENCE
+
+        node = ScriptedNode(handlers={ApiKey.DESCRIBE_CLUSTER: ignore_first_request})
         with serve_over_tcp(node) as addresses:
             async with for_asyncio.AdminClient(bootstrap_controllers=str(addresses[0])) as admin:
-                await cancel_call_in_flight(admin, request_received)
-                await cancel_call_in_flight(admin, request_received)
-        # The second call could not reuse the connection of the first.
+                call = asyncio.create_task(admin.describe_cluster())
+                await request_received.wait()
+                call.cancel()
+                with pytest.raises(asyncio.CancelledError):
+                    await call
+                assert (await admin.describe_cluster()).controller_id == 1
         assert node.connections == 2, node.keys()
 
     asyncio.run(main())

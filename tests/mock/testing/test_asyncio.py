@@ -137,7 +137,9 @@ def test_aevery_fault_names_its_replacement() -> None:
 def test_each_call_of_the_trio_client_names_the_asyncio_client(name: str) -> None:
     call = getattr(AdminClient(bootstrap_controllers="127.0.0.1:1"), name)
     parameters = inspect.signature(call).parameters.values()
-    required = [parameter for parameter in parameters if parameter.default is parameter.empty]
+    required = [
+        parameter for parameter in parameters if parameter.default is parameter.empty or parameter.name == "changes"
+    ]
     arguments = {parameter.name: VALID_ARGUMENTS[parameter.name] for parameter in required}
     with pytest.raises(RuntimeError, match=r"use kafkaproto\.client\.asyncio\.AdminClient"):
         asyncio.run(call(**arguments))
