@@ -116,7 +116,7 @@ class ConnectionPool:
                 failure = self._failures.get(address)
                 if failure is not None and failure is not earlier_failure:
                     # If each task waited for a hung node in turn, the later ones would have no time for another node.
-                    raise copy.copy(failure)
+                    raise _copy_error(failure)
                 return await self._open_shared(address, deadline)
         raise NodeUnreachableError(address, "no connection in time")
 
@@ -127,7 +127,7 @@ class ConnectionPool:
         except ClientError as error:
             # A task with a later deadline may still succeed.
             if trio.current_time() < deadline:
-                self._failures[address] = copy.copy(error)
+                self._failures[address] = _copy_error(error)
             raise
         return connection
 
@@ -172,6 +172,12 @@ class ConnectionPool:
             # A SASL listener serves ApiVersions, and closes the connection at the first other request.
             if connection is not None and not connection.has_answered:
                 await raise_if_sasl_required(self.dial, error.address, self.config)
+
+
+def _copy_error(error: ClientError) -> ClientError:
+    duplicate = copy.copy(error)
+    duplicate.__cause__ = error.__cause__
+    return duplicate
 
 
 def _is_certificate_error(error: BaseException) -> bool:

@@ -30,6 +30,7 @@ from kafkaproto.client.connection import (
 )
 from kafkaproto.client.discovery import Discovery
 from kafkaproto.client.errors import (
+    TIMED_OUT,
     AdminError,
     ClientError,
     ClusterIdError,
@@ -219,6 +220,9 @@ class RequestRouter:
                     # Another controller may be active now. The next attempt finds out.
                     self.leader.forget(error)
                     book.explain(error)
+                    if isinstance(error, ConnectionLostError) and error.reason == TIMED_OUT:
+                        # The node may hang, and a second wait for it would leave no time for another.
+                        book.demote(error.address)
                     if isinstance(error, AdminError):
                         error.after_lost_connection = has_lost_response
                         if error.code == ErrorCode.REBOOTSTRAP_REQUIRED:

@@ -7,11 +7,13 @@ import os
 import pytest
 import trio
 
-from kafkaproto.client import ClientConfig, NodeUnreachableError
+from kafkaproto.client import Address, ClientConfig, NodeUnreachableError
+from kafkaproto.client.concurrency import gather_outcomes
 from kafkaproto.client.pool import ConnectionPool
-from kafkaproto.messages import UnregisterBrokerRequest, UnregisterBrokerResponse
-from tests.support.client.scripted import HANG, SCHEMAS, ScriptedNode
-from tests.support.client.scripted_cluster import FOLLOWER, LEADER, NO_DEADLINE
+from kafkaproto.messages import MetadataResponse, UnregisterBrokerRequest, UnregisterBrokerResponse
+from kafkaproto.protocol.api_keys import ApiKey
+from tests.support.client.scripted import HANG, SCHEMAS, SILENCE, ScriptedNode
+from tests.support.client.scripted_cluster import BROKER_ADDRESS, FOLLOWER, LEADER, NO_DEADLINE
 
 SETUP_TIMEOUT_S = 4
 SETUP_TIMEOUT_MS = SETUP_TIMEOUT_S * 1000
@@ -109,3 +111,22 @@ async def test_request_after_its_deadline_is_not_sent_and_leaves_the_connection_
         await connection.request(UnregisterBrokerRequest(), UnregisterBrokerResponse, deadline=0)
     assert not connection.closed
     assert cluster.endpoints[LEADER].keys() == []
+
+
+async def test_shared_failure_keeps_its_cause(cluster):
+    refusal = cluster.endpoints[LEADER] = OSError(errno.ECONNREFUSED, "refused")
+    pool = cluster.make_discovery(LEADER).pool
+    errors = await gather_outcomes(lambda deadline: pool.connect(LEADER, deadline), [NO_DEADLINE] * 3)
+    assert [error.__cause__ for error in errors] == [refusal] * 3
+
+
+async def test_retry_goes_to_another_broker_if_the_connected_one_hangs(cluster, autojump_clock):
+    other_id, other_address = 5, Address("other-broker.invalid", 9092)
+    cluster.brokers[other_id] = other_address
+    cluster.add_node(other_id, other_address)
+    cluster.script(other_address, ApiKey.METADATA, MetadataResponse())
+    admin = cluster.make_client(BROKER_ADDRESS, other_address, retries=10)
+    await admin.describe_cluster()
+    for api_key in (ApiKey.API_VERSIONS, ApiKey.METADATA):
+        cluster.script(BROKER_ADDRESS, api_key, SILENCE)
+    assert await gather_outcomes(lambda _: admin.list_topics(), range(3)) == [[]] * 3
