@@ -1,19 +1,18 @@
 """Record batches of each size and compression, against aiokafka.
 
-Both sides get records that were built beforehand, verify checksums, and read each key and value. They decode the same
-bytes: consecutive batches, as in a Fetch response.
+Both sides write from the caller's plain keys and values, so this codec's time includes building its records. They
+verify checksums, read each key and value, and decode the same bytes: consecutive batches, as in a Fetch response.
 """
 
 import importlib
-import json
-import random
 from contextlib import contextmanager
 from functools import partial
 
-from kafkaproto.records import Compression, Record, decode_batch, encode_batch, iter_batches, restamp
+from kafkaproto.records import Compression, decode_batch, iter_batches, restamp
 from kafkaproto.records.batch import HEADER
 from kafkaproto.records.compression import GZIP_LEVEL, LZ4_LEVEL, ZSTD_LEVEL, compress, decompress
 from tests.bench import peers
+from tests.bench.record_jobs import build_rows, read_batches, read_with_peer, write_batches, write_with_peer
 from tests.bench.rows import Row
 from tests.bench.targets import Target
 from tests.bench.timing import time_calls
@@ -56,23 +55,20 @@ def measure_rows(rounds):
 
 
 def _measure_case(compression, size, rounds):
-    records = _build_records(size)
-    rows = [(record.offset, record.timestamp, record.key, record.value, []) for record in records]
-    batch = encode_batch(records, compression=compression)
+    rows = build_rows(size)
+    batch = write_batches(1, rows, compression)
     batch_count = _RECORDS_PER_CALL // size
     data = b"".join(restamp(batch, _FIRST_OFFSET + index * size, leader_epoch=0) for index in range(batch_count))
-    reader = importlib.import_module("aiokafka.record.memory_records").MemoryRecords
-    builder = importlib.import_module("aiokafka.record.default_records").DefaultRecordBatchBuilder
     compressed = batch[HEADER.size :]
     calls = {
         "decode": {
-            "own": partial(_read, data),
-            _PEER: partial(_read_with_peer, reader, data),
+            "own": partial(read_batches, iter_batches, data),
+            _PEER: partial(read_with_peer, data),
             "compression alone": partial(_repeat, batch_count, decompress, compression, compressed),
         },
         "encode": {
-            "own": partial(_write, batch_count, records, compression),
-            _PEER: partial(_write_with_peer, batch_count, builder, rows, int(compression)),
+            "own": partial(write_batches, batch_count, rows, compression),
+            _PEER: partial(write_with_peer, batch_count, rows, int(compression)),
             "compression alone": partial(
                 _repeat, batch_count, compress, compression, decompress(compression, compressed)
             ),
@@ -80,7 +76,7 @@ def _measure_case(compression, size, rounds):
     }
     assert calls["decode"]["own"]() == calls["decode"][_PEER]()
     peer_batch = decode_batch(calls["encode"][_PEER]())
-    assert peer_batch.records() == records
+    assert peer_batch.records() == decode_batch(batch).records()
     assert peer_batch.size == len(batch) or not peer_batch.compression, "the compression levels differ"
 
     for operation in _OPERATIONS:
@@ -90,18 +86,6 @@ def _measure_case(compression, size, rounds):
         what = f"{operation} a batch of {size:,}, compression {compression.name.lower()}"
         for baseline in times if compression else [_PEER]:
             yield Row(what, "µs", own_time, times[baseline], against=baseline, case=case, operation=PART)
-
-
-def _build_records(count):
-    """Return records with JSON values of about 100 bytes."""
-    rng = random.Random(0)
-    records = []
-    for offset in range(count):
-        order = {"id": f"{rng.getrandbits(96):024x}", "customer": rng.randrange(10**6), "total": rng.randrange(10**5)}
-        order["status"] = rng.choice(["awaiting payment", "being packed", "shipped"])
-        key = b"order-%04d" % offset
-        records.append(Record(json.dumps(order).encode(), key=key, offset=offset, timestamp=1_800_000_000_000 + offset))
-    return records
 
 
 @contextmanager
@@ -117,40 +101,6 @@ def _use_our_levels():
     finally:
         for function in levels:
             function.__defaults__ = defaults[function]
-
-
-def _read(data):
-    for batch in iter_batches(data):
-        for record in batch:
-            key = record.key
-            value = record.value
-    return key, value
-
-
-def _read_with_peer(reader_class, data):
-    reader = reader_class(data)
-    while (batch := reader.next_batch()) is not None:
-        assert batch.validate_crc()
-        for record in batch:
-            key = record.key
-            value = record.value
-    return key, value
-
-
-def _write(batch_count, records, compression):
-    for _ in range(batch_count):
-        data = encode_batch(records, compression=compression)
-    return data
-
-
-def _write_with_peer(batch_count, builder_class, rows, compression):
-    for _ in range(batch_count):
-        # Keywords would slow the peer down. These are the magic, the codec, the producer's state and the size limit.
-        builder = builder_class(2, compression, 0, -1, -1, -1, 2**30)
-        for offset, timestamp, key, value, headers in rows:
-            builder.append(offset, timestamp, key, value, headers)
-        data = builder.build()
-    return data
 
 
 def _repeat(count, convert, compression, data):
