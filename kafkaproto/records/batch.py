@@ -60,8 +60,9 @@ _SEQUENCE_LIMIT = 2**31
 class RecordBatch:
     """A record batch, with the fields of its header. Each iteration decodes the records again.
 
-    ``position`` is where the batch begins in ``data``, and ``size`` is its size in bytes, including the header.
-    ``limit`` is the maximum size of the decompressed records.
+    ``position`` is where the batch begins in the buffer that it was decoded from, and ``size`` is its size in bytes,
+    including the header. ``data`` is that buffer from ``origin`` on. The origin is 0, unless the buffer was not a
+    ``bytes`` object and only the batch was copied. ``limit`` is the maximum size of the decompressed records.
 
     The class is not frozen, because a frozen object takes five times as long to create, and a log may have millions of
     batches.
@@ -82,13 +83,14 @@ class RecordBatch:
     size: int
     data: bytes = field(repr=False)
     limit: int = field(repr=False, default=DECOMPRESSED_LIMIT)
+    origin: int = field(repr=False, default=0)
 
     CRC_AT: ClassVar[int] = MAGIC_AT + 1
 
     @property
     def magic(self) -> int:
         """The message format."""
-        return self.data[self.position + MAGIC_AT]
+        return self.data[self.position - self.origin + MAGIC_AT]
 
     @property
     def last_offset(self) -> int:
@@ -135,12 +137,13 @@ class RecordBatch:
     @property
     def raw(self) -> bytes:
         """All bytes of the batch."""
-        return self.data[self.position : self.position + self.size]
+        start = self.position - self.origin
+        return self.data[start : start + self.size]
 
     @property
     def checksum(self) -> int:
         """The CRC-32C computed from the bytes of the batch, as opposed to the stored ``crc``."""
-        return _compute_checksum(self.data, self.position, self.size)
+        return _compute_checksum(self.data, self.position - self.origin, self.size)
 
     @property
     def is_valid(self) -> bool:
@@ -202,10 +205,10 @@ class RecordBatch:
     def record_span(self) -> tuple[bytes, int, int]:
         """Return a buffer that holds the uncompressed records, and their start and end positions in it."""
         data = self.data
-        start = self.position + HEADER.size
-        end = self.position + self.size
+        start = self.position - self.origin + HEADER.size
+        end = start - HEADER.size + self.size
         if self.attributes & COMPRESSION_MASK:
-            data = self._decompress(data[start:end], start)
+            data = self._decompress(data[start:end], self.origin + start)
             start = 0
             end = len(data)
 
@@ -217,15 +220,16 @@ class RecordBatch:
     def _isolate_records(self) -> tuple[bytes, int, int]:
         """Return a buffer that ends with the records, the start of the records in it, and the buffer's origin.
 
-        The origin is the position of the buffer within the buffer of ``record_span``, to which error offsets refer.
+        The origin is the position of the buffer within the caller's or the decompressed one, to which errors refer.
 
         The decoders stop only at the end of their buffer, so later batches must be cut off. The slice omits the earlier
         batches too, because copying them for each batch would take quadratic time.
         """
         data, start, end = self.record_span()
+        origin = 0 if self.attributes & COMPRESSION_MASK else self.origin
         if end == len(data):
-            return data, start, 0
-        return data[start:end], 0, start
+            return data, start, origin
+        return data[start:end], 0, origin + start
 
     def _decompress(self, data: bytes, position: int) -> bytes:
         """Decompress ``data`` with the codec of this batch. Errors are reported at ``position``."""
@@ -301,8 +305,22 @@ def batch_size(start: bytes, position: int = 0, *, legacy: bool = False) -> int:
     return size
 
 
+def _measure_batch(data: bytes | memoryview, position: int, *, legacy: bool) -> int:
+    """Return the size of the batch at ``position``, which must be complete."""
+    size = batch_size(bytes(data[position : position + _HEADER_START.size]), position, legacy=legacy)
+    if size > len(data) - position:
+        reason = f"a batch of {size} bytes, but only {len(data) - position} are left"
+        raise BatchCutShortError(reason, ("length", position + LENGTH_AT))
+    return size
+
+
 def decode_batch(
-    data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT, legacy: bool = False
+    data: bytes | bytearray | memoryview,
+    position: int = 0,
+    *,
+    verify: bool = True,
+    limit: int = DECOMPRESSED_LIMIT,
+    legacy: bool = False,
 ) -> RecordBatch:
     """Decode the header of the batch that begins at ``position``. The bytes after the batch are ignored.
 
@@ -314,21 +332,25 @@ def decode_batch(
     if IN_C is not None and (batch := IN_C.read_header(data, position, verify, limit)) is not None:
         return batch
 
-    data = bytes(data)
-    size = batch_size(data[position : position + _HEADER_START.size], position, legacy=legacy)
-    if size > len(data) - position:
-        reason = f"a batch of {size} bytes, but only {len(data) - position} are left"
-        raise BatchCutShortError(reason, ("length", position + LENGTH_AT))
+    if type(data) is bytes:
+        size = _measure_batch(data, position, legacy=legacy)
+        origin = 0
+    else:
+        # Any other buffer may change, so the batch gets a copy of its own bytes.
+        with memoryview(data) as whole, whole.cast("B") if whole.c_contiguous else memoryview(bytes(whole)) as view:
+            size = _measure_batch(view, position, legacy=legacy)
+            data = view[position : position + size].tobytes()
+        origin = position
 
-    if data[position + MAGIC_AT] == MAGIC:
+    if data[position - origin + MAGIC_AT] == MAGIC:
         # The fields of RecordBatch are in header order, without the length and the magic.
-        base_offset, _, leader_epoch, _, *rest = HEADER.unpack_from(data, position)
-        batch = RecordBatch(base_offset, leader_epoch, *rest, position, size, data, limit)  # type: ignore[call-arg]
+        base_offset, _, leader_epoch, _, *rest = HEADER.unpack_from(data, position - origin)
+        batch = RecordBatch(base_offset, leader_epoch, *rest, position, size, data, limit, origin)  # type: ignore[call-arg]
     else:
         # Imported here because the module ``legacy`` imports this module.
         from kafkaproto.records.legacy import LegacyBatch
 
-        batch = LegacyBatch.at(data, position, limit)
+        batch = LegacyBatch.at(data, position, limit, origin)
 
     if verify:
         batch.check()
@@ -338,7 +360,12 @@ def decode_batch(
 
 
 def iter_batches(
-    data: bytes, position: int = 0, *, verify: bool = True, limit: int = DECOMPRESSED_LIMIT, legacy: bool = False
+    data: bytes | bytearray | memoryview,
+    position: int = 0,
+    *,
+    verify: bool = True,
+    limit: int = DECOMPRESSED_LIMIT,
+    legacy: bool = False,
 ) -> Iterator[RecordBatch]:
     """Yield each batch in a buffer of consecutive batches, such as the records of a fetch response.
 

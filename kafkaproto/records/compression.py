@@ -13,6 +13,7 @@ Decompression enforces an exact size limit, which also bounds its time and memor
 
 from __future__ import annotations
 
+import mmap
 import re
 import struct
 import zlib
@@ -40,8 +41,9 @@ _GZIP_WBITS = 31
 """The value of ``wbits`` that selects the gzip framing and the largest window."""
 _FIRST_GZIP_CHUNK_BYTES = 64
 _GZIP_PADDING = re.compile(rb"\0++")
-_MIN_BUFFER_BYTES = 1024 * 1024
-_SPARE_BUFFERS: dict[int, bytearray] = {}
+_MIN_BUFFER_BYTES = 16 * 1024 * 1024
+"""A buffer takes memory only for the pages that have been written."""
+_SPARE_BUFFERS: dict[int, mmap.mmap] = {}
 """The buffer of the latest small batch, by its size. Allocating one takes longer than to decompress a small batch."""
 _EXPECTED_COMPRESSION_RATIO = 4
 _BUFFER_GROWTH = 8
@@ -140,7 +142,7 @@ def _decompress_zstd(data: bytes, limit: int) -> bytes:
     return _decompress_into(_import_cramjam().zstd.decompress_into, data, limit)
 
 
-def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: bytes, limit: int) -> bytes:
+def _decompress_into(decompress_into: Callable[[bytes, mmap.mmap], int], data: bytes, limit: int) -> bytes:
     """Decompress into ever larger buffers, until the data fit or the buffer has reached ``limit``.
 
     cramjam has no size limit of its own, but it never writes beyond the end of a buffer.
@@ -151,7 +153,8 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
         if is_last_try:
             capacity = int(limit)
         # The buffer is removed while it is in use, so that no other thread gets it.
-        buffer = _SPARE_BUFFERS.pop(capacity, None) or bytearray(capacity)
+        # It is private to the process even after a fork, and can't be empty.
+        buffer = _SPARE_BUFFERS.pop(capacity, None) or mmap.mmap(-1, max(capacity, 1), access=mmap.ACCESS_COPY)
         try:
             size = decompress_into(data, buffer)
         except Exception as error:
@@ -161,7 +164,9 @@ def _decompress_into(decompress_into: Callable[[bytes, bytearray], int], data: b
                 raise TooLargeError(limit) from None
             capacity *= _BUFFER_GROWTH
         else:
-            return memoryview(buffer)[:size].tobytes()
+            if size > limit:
+                raise TooLargeError(limit)
+            return buffer[:size]
         finally:
             if len(buffer) <= _MIN_BUFFER_BYTES:
                 _SPARE_BUFFERS.clear()

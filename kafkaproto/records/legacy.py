@@ -43,14 +43,14 @@ class LegacyBatch(RecordBatch):
     CRC_AT: ClassVar[int] = LENGTH_END
 
     @classmethod
-    def at(cls, data: bytes, position: int, limit: int = DECOMPRESSED_LIMIT) -> LegacyBatch:
+    def at(cls, data: bytes, position: int, limit: int = DECOMPRESSED_LIMIT, origin: int = 0) -> LegacyBatch:
         """Decode the header of the message at ``position``. The caller must have validated its length."""
-        offset, length, crc, magic, attributes = _HEADER.unpack_from(data, position)
+        offset, length, crc, magic, attributes = _HEADER.unpack_from(data, position - origin)
         if magic == 0:
             timestamp = -1
             attributes &= COMPRESSION_MASK
         else:
-            timestamp = _TIMESTAMP.unpack_from(data, position + _HEADER.size)[0]
+            timestamp = _TIMESTAMP.unpack_from(data, position - origin + _HEADER.size)[0]
             attributes &= COMPRESSION_MASK | LOG_APPEND_TIME
 
         return cls(
@@ -69,12 +69,13 @@ class LegacyBatch(RecordBatch):
             size=LENGTH_END + length,
             data=data,
             limit=limit,
+            origin=origin,
         )
 
     @property
     def checksum(self) -> int:
         """The CRC-32 computed from the bytes of the message, as opposed to the stored ``crc``."""
-        return zlib.crc32(memoryview(self.data)[self.position + MAGIC_AT : self.position + self.size])
+        return zlib.crc32(self.raw[MAGIC_AT:])
 
     def key_and_value(self) -> tuple[bytes | None, bytes | None]:
         """Return the key and the raw value. Raises ``BatchError`` unless they fill the message exactly."""
@@ -87,11 +88,11 @@ class LegacyBatch(RecordBatch):
         for name in ("key", "value"):
             length_at = position
             start = length_at + _LENGTH_BYTES
-            length = int.from_bytes(self.data[length_at:start], signed=True)
+            length = int.from_bytes(self.data[length_at - self.origin : start - self.origin], signed=True)
             position = start + max(length, 0)
             if position > end:
                 raise BatchError(f"{length} bytes exceed the message", (name, length_at))
-            field = None if length < 0 else self.data[start:position]
+            field = None if length < 0 else self.data[start - self.origin : position - self.origin]
             fields.append(field)
 
         self.check_end(position, end)

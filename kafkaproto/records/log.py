@@ -66,7 +66,7 @@ def read_log(
 
                 if batch is None:
                     break
-                if batch.last_offset >= start_offset:
+                if batch.base_offset + batch.last_offset_delta >= start_offset:
                     yield batch
 
 

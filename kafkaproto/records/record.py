@@ -5,16 +5,25 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from kafkaproto.backends.native.quick_class import QuickClass, speed_up
 
-class Header(NamedTuple):
-    """A record header. Several headers of one record may have the same key."""
 
+class _HeaderFields(NamedTuple):
     key: str
     value: bytes | None = None
 
 
-class Record:
+class Header(_HeaderFields, metaclass=QuickClass):
+    """A record header, which is a named tuple of a key and a value. Several headers of a record may have one key."""
+
+    __slots__ = ()
+
+
+class Record(metaclass=QuickClass):
     """A key, a value and headers, with an absolute offset and an absolute timestamp in ms since 1970.
+
+    A decoded record has `Header` objects. A record that is to be encoded may have plain pairs of a key and a value
+    instead, which saves building them. ``headers`` stays the sequence that was passed.
 
     This is a plain class with slots, because a batch has thousands of records. Records are equal if their fields are
     equal. The attributes byte of a record is not kept: no release gives it a meaning, and Kafka also writes it as 0.
@@ -33,7 +42,7 @@ class Record:
         value: bytes | None = None,
         *,
         key: bytes | None = None,
-        headers: Sequence[Header] = (),
+        headers: Sequence[tuple[str, bytes | None]] = (),
         offset: int = 0,
         timestamp: int = -1,
     ) -> None:
@@ -41,7 +50,7 @@ class Record:
         self.timestamp = timestamp
         self.key = key
         self.value = value
-        self.headers = headers
+        self.headers = headers  # type: ignore[assignment]
 
     def __eq__(self, other: object) -> bool:
         if not isinstance(other, Record):
@@ -58,3 +67,7 @@ class Record:
         if self.headers:
             fields.append(f"headers={list(self.headers)!r}")
         return f"Record({', '.join(fields)})"
+
+
+speed_up(Header, Header.__new__)
+speed_up(Record, Record.__init__)

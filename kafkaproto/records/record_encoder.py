@@ -58,14 +58,14 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
             key = b""
             key_size = -1
         else:
-            key_size = len(key)
+            key_size = len(key) if type(key) is bytes else memoryview(key).nbytes
 
         value = record.value
         if value is None:
             value = b""
             value_size = -1
         else:
-            value_size = len(value)
+            value_size = len(value) if type(value) is bytes else memoryview(value).nbytes
 
         offset_varint = table[offset_delta] if offset_delta < table_size else encode_signed_varint(offset_delta)
         encoded_headers = _encode_headers(record.headers) if record.headers else _NO_HEADERS
@@ -91,9 +91,9 @@ def encode_records(records: Iterable[Record], base_offset: int, base_timestamp: 
                 1
                 + len(time_varint)
                 + len(key_size_varint)
-                + len(key)
+                + max(key_size, 0)
                 + len(value_size_varint)
-                + len(value)
+                + max(value_size, 0)
                 + uncached_size
             )
             size_varint = table[size] if size < table_size else encode_signed_varint(size)
@@ -111,5 +111,5 @@ def _encode_headers(headers: Sequence[Header]) -> bytes:
         if value is None:
             parts.append(_NULL_LENGTH)
         else:
-            parts += (encode_signed_varint(len(value)), value)
+            parts += (encode_signed_varint(len(value) if type(value) is bytes else memoryview(value).nbytes), value)
     return b"".join(parts)

@@ -1,8 +1,8 @@
 """Reads and recovers log segments, which are files of batches that are named after their base offset.
 
-Only one batch is in memory at a time. A crash may truncate the last write, and that tail should be dropped. An invalid
-batch anywhere else is corruption, and the batches after it still have value. ``BatchFile.broken_end`` distinguishes the
-two; Kafka's recovery drops everything after the first invalid batch.
+Only one batch and a small window of the file are in memory at a time. A crash may truncate the last write, and that
+tail should be dropped. An invalid batch anywhere else is corruption, and the batches after it still have value.
+``BatchFile.broken_end`` distinguishes the two; Kafka's recovery drops everything after the first invalid batch.
 
 Offset and time indexes are not written here, because Kafka rebuilds them if they are missing.
 """
@@ -16,7 +16,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import BinaryIO, Self
 
-from kafkaproto.records.batch import HEADER, LENGTH_AT, LENGTH_END, MAGIC, RecordBatch, batch_size, decode_batch
+from kafkaproto.records.batch import HEADER, IN_C, LENGTH_AT, LENGTH_END, MAGIC, RecordBatch, batch_size, decode_batch
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT
 from kafkaproto.records.errors import BatchCutShortError, BatchError, LogError
 from kafkaproto.records.files import open_private, sync_directory
@@ -37,6 +37,7 @@ _BATCH_START = re.compile(
 )
 """Matches where a batch may begin: the magic is in place, and the base offset and attributes begin with a zero byte."""
 
+_WINDOW_BYTES = 64 * 1024
 _SEARCH_CHUNK_BYTES = 1024 * 1024
 _SEARCH_COST_FACTOR = 16
 """The search for a valid batch may spend this many bytes on validating candidates for each byte that it searches."""
@@ -109,6 +110,9 @@ class BatchFile:
         self._limit = limit
         self._gapless = gapless
         self._legacy = legacy
+        # Some bytes of the file, which save small batches their own reads.
+        self._window = bytearray()
+        self._window_position = 0
 
     def __enter__(self) -> Self:
         return self
@@ -125,10 +129,29 @@ class BatchFile:
         Raises ``BatchError`` or a subclass, with offsets relative to the file. The file's ``position`` then remains at
         the invalid batch.
         """
-        remaining = self.size - self.position
-        if remaining <= 0:
+        # The C codec returns None for a batch that is invalid or not wholly in the window.
+        start = self.position - self._window_position
+        batch = None if IN_C is None else IN_C.read_header(self._window, start, self._verify, self._limit)
+        if batch is not None:
+            batch.position = batch.origin = 0
+        elif self.position < self.size:
+            batch = self._read_from_file()
+        else:
             return None
 
+        next_offset = self.next_offset
+        if next_offset is not None:
+            base_offset = batch.base_offset
+            if base_offset < next_offset or (base_offset > next_offset and self._gapless):
+                expected = next_offset if self._gapless else f"{next_offset} or more"
+                raise BatchError(f"offset {base_offset}, where {expected} belongs", ("baseOffset", self.position))
+            self.next_offset = base_offset + batch.last_offset_delta + 1
+        self.position += batch.size
+        return batch
+
+    def _read_from_file(self) -> RecordBatch:
+        """Read the next batch. If it is small, also fill the window with the bytes after it."""
+        remaining = self.size - self.position
         self._file.seek(self.position)
         header = self._file.read(HEADER.size)
         size = batch_size(header, self.position, legacy=self._legacy)
@@ -144,14 +167,10 @@ class BatchFile:
         except BatchError as error:
             raise type(error)(error.reason, (error.path, self.position + error.offset)) from None
 
-        if self.next_offset is not None:
-            is_too_low = batch.base_offset < self.next_offset
-            leaves_gap = batch.base_offset > self.next_offset
-            if is_too_low or (leaves_gap and self._gapless):
-                expected = self.next_offset if self._gapless else f"{self.next_offset} or more"
-                raise BatchError(f"offset {batch.base_offset}, where {expected} belongs", ("baseOffset", self.position))
-            self.next_offset = batch.last_offset + 1
-        self.position += size
+        if IN_C is not None and size < _WINDOW_BYTES // 8:
+            self._window_position = self.position + len(data)
+            # Out of a bytearray, each batch gets a copy of only its own bytes.
+            self._window = bytearray(self._file.read(min(_WINDOW_BYTES, max(0, remaining - len(data)))))
         return batch
 
     def broken_end(self, reason: str) -> Recovery:

@@ -14,7 +14,7 @@ enum { MAGIC = 2, COMPRESSION_MASK = 0x07, LOG_APPEND_TIME = 0x08, CONTROL = 0x2
 /* The slots of a RecordBatch.  Those before CRC are the signed numbers of the header. */
 enum {
     BASE_OFFSET, LEADER_EPOCH, ATTRIBUTES, LAST_OFFSET_DELTA, BASE_TIMESTAMP, MAX_TIMESTAMP, PRODUCER_ID, PRODUCER_EPOCH,
-    BASE_SEQUENCE, COUNT, CRC, POSITION, SIZE, DATA, LIMIT, BATCH_SLOTS
+    BASE_SEQUENCE, COUNT, CRC, POSITION, SIZE, DATA, LIMIT, ORIGIN, BATCH_SLOTS
 };
 static const struct {
     const char *name;
@@ -23,7 +23,8 @@ static const struct {
     {"base_offset", 0, 8}, {"leader_epoch", 12, 4}, {"attributes", 21, 2}, {"last_offset_delta", 23, 4},
     {"base_timestamp", 27, 8}, {"max_timestamp", 35, 8}, {"producer_id", 43, 8}, {"producer_epoch", 51, 2},
     {"base_sequence", 53, 4}, {"count", 57, 4},
-    {.name = "crc"}, {.name = "position"}, {.name = "size"}, {.name = "data"}, {.name = "limit"}};
+    {.name = "crc"}, {.name = "position"}, {.name = "size"}, {.name = "data"}, {.name = "limit"},
+    {.name = "origin"}};
 
 typedef struct {
     PyObject_HEAD
@@ -31,6 +32,7 @@ typedef struct {
     PyTypeObject *batch;
     PyObject *compressors, *decompressors; /* dictionaries of functions, by codec */
     PyObject *crc32c;                      /* imported at its first use, which keeps the codec's import quick */
+    PyObject *zero;
     int has_crc_instruction;
     Py_ssize_t at[BATCH_SLOTS];
 } Batches;
@@ -47,6 +49,7 @@ static PyObject *Batches_new(PyTypeObject *type, PyObject *args, PyObject *keywo
     self->batch = (PyTypeObject *)kept(batch);
     self->compressors = kept(compressors);
     self->decompressors = kept(decompressors);
+    self->zero = PyLong_FromLong(0); /* a small number needs no memory */
 #ifdef HAS_CRC_CODE
     self->has_crc_instruction = has_crc_instruction();
 #endif
@@ -74,6 +77,7 @@ static int Batches_clear(PyObject *object) {
     Py_CLEAR(self->compressors);
     Py_CLEAR(self->decompressors);
     Py_CLEAR(self->crc32c);
+    Py_CLEAR(self->zero);
     return 0;
 }
 
@@ -151,22 +155,21 @@ static PyObject *convert(PyObject *functions, int64_t attributes, const Input *i
 
 /* ---- Reading */
 
-static PyObject *Batches_read_header(PyObject *object, PyObject *const *args, Py_ssize_t arg_count) {
-    enum { DATA_ARG, POSITION_ARG, VERIFY_ARG, LIMIT_ARG, ARGS };
-    Batches *self = (Batches *)object;
-    int64_t position;
-    if (!self->batch || arg_count != ARGS) return decline();
-    if (!PyBytes_CheckExact(args[DATA_ARG]) || !get_int64(args[POSITION_ARG], &position)) return decline();
-    const uint8_t *data = (const uint8_t *)PyBytes_AsString(args[DATA_ARG]);
-    Py_ssize_t size = measure_batch(data, Py_SIZE(args[DATA_ARG]), position);
+enum { DATA_ARG, POSITION_ARG, VERIFY_ARG, LIMIT_ARG, HEADER_ARGS };
+
+/* The batch that begins at `start` in the bytes object `data`, or None. */
+static PyObject *read_header(Batches *self, PyObject *data, int64_t start, PyObject *origin, PyObject *const *args) {
+    const uint8_t *first = (const uint8_t *)PyBytes_AsString(data);
+    Py_ssize_t size = measure_batch(first, Py_SIZE(data), start);
     if (!size) return decline();
-    const uint8_t *header = data + position;
+    const uint8_t *header = first + start;
     int64_t crc = get32(header + CRC_AT);
     if (args[VERIFY_ARG] != Py_False && compute_checksum(self, header, size) != crc) return decline();
 
     PyObject *batch = new_object(self->batch);
     if (!batch) return NULL;
-    SLOT(batch, self->at[DATA]) = kept(args[DATA_ARG]);
+    SLOT(batch, self->at[DATA]) = kept(data);
+    SLOT(batch, self->at[ORIGIN]) = kept(origin);
     SLOT(batch, self->at[POSITION]) = kept(args[POSITION_ARG]);
     SLOT(batch, self->at[LIMIT]) = kept(args[LIMIT_ARG]);
     int is_filled = (SLOT(batch, self->at[SIZE]) = PyLong_FromSsize_t(size)) &&
@@ -180,6 +183,23 @@ static PyObject *Batches_read_header(PyObject *object, PyObject *const *args, Py
         is_filled = number != NULL;
     }
     if (!is_filled) Py_CLEAR(batch);
+    return batch;
+}
+
+static PyObject *Batches_read_header(PyObject *object, PyObject *const *args, Py_ssize_t arg_count) {
+    Batches *self = (Batches *)object;
+    int64_t position;
+    if (!self->batch || arg_count != HEADER_ARGS || !get_int64(args[POSITION_ARG], &position)) return decline();
+    if (PyBytes_CheckExact(args[DATA_ARG])) return read_header(self, args[DATA_ARG], position, self->zero, args);
+
+    /* Any other buffer may change, so the batch gets a copy of its own bytes. */
+    Py_buffer view;
+    if (PyObject_GetBuffer(args[DATA_ARG], &view, PyBUF_SIMPLE) < 0) return PyErr_Clear(), decline();
+    Py_ssize_t size = measure_batch(view.buf, view.len, position);
+    PyObject *copy = size ? PyBytes_FromStringAndSize((const char *)view.buf + position, size) : NULL;
+    PyBuffer_Release(&view);
+    PyObject *batch = copy ? read_header(self, copy, 0, args[POSITION_ARG], args) : decline();
+    Py_XDECREF(copy);
     return batch;
 }
 
@@ -198,17 +218,19 @@ static int set_timestamps(const Records *self, PyObject *records, int64_t timest
 
 /* The numbers come from the object and not from its bytes, since a program may have changed them. */
 static PyObject *Batches_read_records(PyObject *object, PyObject *batch) {
-    static const int NEEDED[] = {BASE_OFFSET, ATTRIBUTES, BASE_TIMESTAMP, MAX_TIMESTAMP, COUNT, POSITION, SIZE};
+    static const int NEEDED[] = {BASE_OFFSET, ATTRIBUTES, BASE_TIMESTAMP, MAX_TIMESTAMP, COUNT, POSITION, SIZE, ORIGIN};
     const Batches *self = (Batches *)object;
     int64_t numbers[BATCH_SLOTS];
     if (Py_TYPE(batch) != self->batch) return decline();
     for (size_t i = 0; i < sizeof NEEDED / sizeof *NEEDED; i++)
         if (!get_int64(SLOT(batch, self->at[NEEDED[i]]), &numbers[NEEDED[i]])) return decline();
     PyObject *data = SLOT(batch, self->at[DATA]), *limit = SLOT(batch, self->at[LIMIT]);
-    if (!limit || !data || !PyBytes_CheckExact(data) || numbers[POSITION] < 0) return decline();
-    if (numbers[SIZE] < HEADER_SIZE || numbers[SIZE] > Py_SIZE(data) - numbers[POSITION]) return decline();
+    if (!limit || !data || !PyBytes_CheckExact(data) || numbers[ORIGIN] < 0 || numbers[POSITION] < numbers[ORIGIN])
+        return decline();
+    int64_t start = numbers[POSITION] - numbers[ORIGIN];
+    if (numbers[SIZE] < HEADER_SIZE || numbers[SIZE] > Py_SIZE(data) - start) return decline();
 
-    const uint8_t *header = (const uint8_t *)PyBytes_AsString(data) + numbers[POSITION];
+    const uint8_t *header = (const uint8_t *)PyBytes_AsString(data) + start;
     Input in = {self->records->state, header + HEADER_SIZE, header + numbers[SIZE]};
     PyObject *decompressed = NULL;
     if (numbers[ATTRIBUTES] & COMPRESSION_MASK) {

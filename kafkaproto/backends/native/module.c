@@ -178,6 +178,13 @@ static int fill_state(State *state) {
     return state->safe_unknown && state->uuid_int > 0 && state->uuid_is_safe > 0;
 }
 
+/* This takes over the reference to the type, which may be NULL.  Returns 0 with an exception. */
+static int add_type(PyObject *module, PyObject *type) {
+    int added = type && PyModule_AddType(module, (PyTypeObject *)type) == 0;
+    Py_XDECREF(type);
+    return added;
+}
+
 static int fill_module(PyObject *module) {
     State *state = PyModule_GetState(module);
     if (!fill_state(state)) return -1;
@@ -185,14 +192,10 @@ static int fill_module(PyObject *module) {
     if (!state->program_type || PyModule_AddType(module, state->program_type) < 0) return -1;
     state->records_type = (PyTypeObject *)PyType_FromModuleAndSpec(module, &records_spec, NULL);
     if (!state->records_type || PyModule_AddType(module, state->records_type) < 0) return -1;
-    PyType_Spec *others[] = {&batches_spec, &requests_spec};
-    for (int i = 0; i < 2; i++) {
-        PyObject *type = PyType_FromModuleAndSpec(module, others[i], NULL);
-        int added = type && PyModule_AddType(module, (PyTypeObject *)type) == 0;
-        Py_XDECREF(type);
-        if (!added) return -1;
-    }
-    return 0;
+    int added = add_type(module, PyType_FromModuleAndSpec(module, &batches_spec, NULL)) &&
+                add_type(module, PyType_FromModuleAndSpec(module, &requests_spec, NULL)) &&
+                add_type(module, make_quick_class_type(module));
+    return added ? 0 : -1;
 }
 
 static int visit_module(PyObject *module, visitproc visit, void *arg) {

@@ -162,6 +162,9 @@ PyObject *decode_frame(PyObject *program, PyObject *frame);
 PyObject *plain_json(PyObject *module, PyObject *value);
 PyObject *count_records(PyObject *module, PyObject *args);
 
+/* quick_class.c: the metaclass, or NULL with an exception. */
+PyObject *make_quick_class_type(PyObject *module);
+
 /* batches.c, records.c and requests.c: their types. */
 extern PyType_Spec batches_spec, records_spec, requests_spec;
 

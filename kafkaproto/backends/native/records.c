@@ -202,10 +202,19 @@ static int write_number(Output *out, int64_t value) {
     return 1;
 }
 
+static inline int write_counted(Output *out, const void *data, Py_ssize_t size) {
+    return size <= INT32_MAX && write_number(out, size) && write_bytes(out, data, size);
+}
+
 static int write_sized(Output *out, PyObject *value) {
     if (value == Py_None) return write_number(out, -1);
-    if (!PyBytes_CheckExact(value) || PyBytes_Size(value) > INT32_MAX) return 0;
-    return write_number(out, PyBytes_Size(value)) && write_bytes(out, PyBytes_AsString(value), PyBytes_Size(value));
+    if (PyBytes_CheckExact(value)) return write_counted(out, PyBytes_AsString(value), Py_SIZE(value));
+    if (!PyByteArray_CheckExact(value) && Py_TYPE(value) != &PyMemoryView_Type) return 0;
+    Py_buffer view;
+    if (PyObject_GetBuffer(value, &view, PyBUF_SIMPLE) < 0) return PyErr_Clear(), 0;
+    int written = write_counted(out, view.buf, view.len);
+    PyBuffer_Release(&view);
+    return written;
 }
 
 static int write_headers(Output *out, const Records *self, PyObject *headers) {
@@ -213,12 +222,11 @@ static int write_headers(Output *out, const Records *self, PyObject *headers) {
     int written = items_of(headers, &items) && write_number(out, items.count);
     for (Py_ssize_t i = 0; written && i < items.count; i++) {
         PyObject *header = item(&items, i);
-        if ((Py_TYPE(header) != self->header && !PyTuple_CheckExact(header)) || PyTuple_Size(header) != 2) return 0;
+        if ((Py_TYPE(header) != self->header && !PyTuple_CheckExact(header)) || Py_SIZE(header) != 2) return 0;
         PyObject *key = PyTuple_GetItem(header, 0);
         Py_ssize_t size;
         const char *text = PyUnicode_Check(key) ? PyUnicode_AsUTF8AndSize(key, &size) : NULL;
-        written = text && size <= INT32_MAX && write_number(out, size) && write_bytes(out, text, size) &&
-                  write_sized(out, PyTuple_GetItem(header, 1));
+        written = text && write_counted(out, text, size) && write_sized(out, PyTuple_GetItem(header, 1));
     }
     return written;
 }
