@@ -139,6 +139,7 @@ lint: setup ## ruff, mypy, import layers, drift of generated files
 	$(BIN)/mypy
 	$(BIN)/lint-imports
 	$(BIN)/python -m kafkaproto.generate --check
+	$(BIN)/python -m scripts.generate_help_facts --check
 	$(BIN)/python -m scripts.generate_mock --check
 	$(BIN)/python -m scripts.generate_schemas --check
 	$(BIN)/python -m tests.everyfault.long_forms.pages --check
@@ -149,6 +150,7 @@ fmt: setup ## format the code and sort its imports
 
 generate: setup ## regenerate the message classes from schemas/, types and pages of the mock, and the pages of results
 	$(BIN)/python -m kafkaproto.generate
+	$(BIN)/python -m scripts.generate_help_facts
 	$(BIN)/python -m scripts.generate_mock
 	$(BIN)/python -m scripts.generate_schemas
 	$(BIN)/python -m tests.everyfault.long_forms.pages

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import subprocess
 import sys
 from collections.abc import Mapping
 from pathlib import Path
@@ -27,3 +28,9 @@ def write_or_check(module: str, files: Mapping[Path, str]) -> int:
         path.write_text(files[path], "utf-8")
         print(f"written: {path.relative_to(ROOT)}")
     return 0
+
+
+def format_with_ruff(source: str, path: Path) -> str:
+    """Return the source of a generated module, formatted as the project's code is."""
+    command = [sys.executable, "-m", "ruff", "format", "--quiet", "--stdin-filename", str(path), "-"]
+    return subprocess.run(command, input=source, capture_output=True, text=True, check=True, cwd=ROOT).stdout

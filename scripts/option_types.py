@@ -2,15 +2,12 @@
 
 from __future__ import annotations
 
-import subprocess
-import sys
 import textwrap
 from collections.abc import Iterable
-from pathlib import Path
 
 from mockcontroller.options.faults import PARAMETERS
 from mockcontroller.options.table import OF_ONE_NODE, OPTIONS, Option, Scope
-from scripts.drift import ROOT
+from scripts.drift import ROOT, format_with_ruff
 
 OPTION_TYPES = ROOT / "server/mockcontroller/options/typed.py"
 FAULT_TYPES = ROOT / "server/mockcontroller/faults/typed.py"
@@ -91,7 +88,7 @@ def render_option_types() -> str:
             summary="The options of a mock with one or several nodes",
         ),
     ]
-    return _format_with_ruff(_OPTION_TYPES_HEADER + "\n\n".join(classes), OPTION_TYPES)
+    return format_with_ruff(_OPTION_TYPES_HEADER + "\n\n".join(classes), OPTION_TYPES)
 
 
 def _render_class(name: str, options: Iterable[Option], *, bases: str, summary: str) -> str:
@@ -107,12 +104,7 @@ def _render_class(name: str, options: Iterable[Option], *, bases: str, summary: 
 def render_fault_types() -> str:
     """Return the module with the TypedDict of the fault parameters. It omits the API, a positional argument."""
     lines = [f"    {name}: {parameter.annotation}\n" for name, parameter in PARAMETERS.items() if name != "api"]
-    return _format_with_ruff(_FAULT_TYPES_HEADER + "".join(lines), FAULT_TYPES)
-
-
-def _format_with_ruff(source: str, path: Path) -> str:
-    command = [sys.executable, "-m", "ruff", "format", "--quiet", "--stdin-filename", str(path), "-"]
-    return subprocess.run(command, input=source, capture_output=True, text=True, check=True, cwd=ROOT).stdout
+    return format_with_ruff(_FAULT_TYPES_HEADER + "".join(lines), FAULT_TYPES)
 
 
 def render_start_module() -> str:

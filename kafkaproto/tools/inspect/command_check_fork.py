@@ -10,7 +10,7 @@ from functools import partial
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.connection_options import add_command_config, add_connect_to
-from kafkaproto.tools.inspect.command_input import TOOL
+from kafkaproto.tools.inspect.usage import TOOL
 from kafkaproto.tools.output_format import one_line
 from kafkaproto.tools.runner import SUCCESS, client_arguments, load_config, read_config, run_tool
 

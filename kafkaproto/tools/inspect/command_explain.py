@@ -34,10 +34,6 @@ from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, capture_lines, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
 from kafkaproto.tools.inspect.command_input import (
-    STDIN,
-    TOOL,
-    InputError,
-    UsageError,
     add_input,
     parse_traffic,
     read_bytes,
@@ -61,6 +57,7 @@ from kafkaproto.tools.inspect.stored_input import (
     report_other_readings,
     retry_with_prefix,
 )
+from kafkaproto.tools.inspect.usage import STDIN, TOOL, InputError, UsageError
 from kafkaproto.tools.output_format import add_format
 from kafkaproto.tools.runner import SUCCESS, json_text, print_error, visible
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
+from kafkaproto.tools.inspect.usage import TOOL, InputError, UsageError
 from kafkaproto.tools.runner import SUCCESS, print_error
 
 if TYPE_CHECKING:

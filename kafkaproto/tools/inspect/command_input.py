@@ -27,11 +27,8 @@ from kafkaproto.common.text_files import TextFileError, decode_text, parse_json,
 from kafkaproto.common.wording import format_count
 from kafkaproto.layout.text import is_printable
 from kafkaproto.sets import SchemaSet
+from kafkaproto.tools.inspect.usage import STDIN, TOOL, InputError, UsageError
 from kafkaproto.tools.runner import print_error
-
-TOOL = "kafkaproto"
-
-STDIN = "-"
 
 MAX_INPUT_BYTES = 128 * 2**20
 """The limit for input that is read whole. Captures are streamed, and have no limit."""
@@ -61,14 +58,6 @@ _TEXT_DECODERS: dict[str | None, Callable[[str], Dump]] = {
     "base64": lambda text: Dump([from_base64(text)], BASE64_FORM),
 }
 """The function that turns text into blocks of bytes, by input form. ``None`` detects the form."""
-
-
-class UsageError(Exception):
-    """The arguments are invalid or conflict. The message names them, and the exit code is 2."""
-
-
-class InputError(Exception):
-    """The input cannot be read. The message names the source and the position in it, and the exit code is 1."""
 
 
 def add_input(parser: argparse.ArgumentParser) -> None:

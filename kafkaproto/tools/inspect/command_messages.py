@@ -19,11 +19,12 @@ from kafkaproto.protocol.frames import Request, Response, check_length, peek
 from kafkaproto.removed_versions import LABEL, is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError, add_input, read_bytes, read_json
+from kafkaproto.tools.inspect.command_input import add_input, read_bytes, read_json
 from kafkaproto.tools.inspect.command_subject import add_subject, join_data, read_response, read_subject, select_schemas
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
 from kafkaproto.tools.inspect.stored_input import retry_with_prefix
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags, describe_unknown_tags
+from kafkaproto.tools.inspect.usage import TOOL, InputError, UsageError
 from kafkaproto.tools.runner import SUCCESS, json_text, print_error
 
 _DECODE_EXAMPLES = """\

@@ -16,9 +16,9 @@ from kafkaproto.schema.directories import BUNDLED_RELEASE
 from kafkaproto.schema.model import MessageSchema
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.colours import print_lines
-from kafkaproto.tools.inspect.command_input import UsageError
 from kafkaproto.tools.inspect.schema_diff import compare, diff_lines
 from kafkaproto.tools.inspect.schema_text import definition_lines, facts, layout_json, layout_lines, list_lines
+from kafkaproto.tools.inspect.usage import UsageError
 from kafkaproto.tools.output_format import add_format
 from kafkaproto.tools.runner import SUCCESS, json_text
 

@@ -14,7 +14,7 @@ from kafkaproto.explanation.newer_versions import SCHEMAS_ADVICE
 from kafkaproto.removed_versions import is_removed, schemas_for
 from kafkaproto.schema.model import MessageKind
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.command_input import UsageError
+from kafkaproto.tools.inspect.usage import UsageError
 
 _MESSAGE_NAME = re.compile(r"[A-Za-z]\w{0,63}")
 _HEX_DIGITS = re.compile(r"[0-9a-fA-F]+")

@@ -21,8 +21,8 @@ from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.connection_options import add_connection_options
 from kafkaproto.tools.inspect.capture_text import OutdatedClients, exchange_line, exchange_object
 from kafkaproto.tools.inspect.colours import print_lines, terminal_width
-from kafkaproto.tools.inspect.command_input import TOOL, InputError, UsageError
 from kafkaproto.tools.inspect.secret_values import add_show_secrets, report_hidden
+from kafkaproto.tools.inspect.usage import TOOL, InputError, UsageError
 from kafkaproto.tools.output_errors import find_first_error
 from kafkaproto.tools.output_format import add_format
 from kafkaproto.tools.runner import SUCCESS, apply_connection_options, json_text, print_error

@@ -6,7 +6,7 @@ import argparse
 import sys
 
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.command_input import UsageError
+from kafkaproto.tools.inspect.usage import UsageError
 from kafkaproto.tools.runner import SUCCESS
 
 _EXAMPLES = """\

@@ -26,14 +26,7 @@ from kafkaproto.removed_versions import explain_request, explain_response, schem
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import FAILURE
 from kafkaproto.tools.inspect.colours import print_lines
-from kafkaproto.tools.inspect.command_input import (
-    STDIN,
-    TOOL,
-    UsageError,
-    read_bytes,
-    read_option_bytes,
-    report_other_text_readings,
-)
+from kafkaproto.tools.inspect.command_input import read_bytes, read_option_bytes, report_other_text_readings
 from kafkaproto.tools.inspect.command_subject import (
     join_data,
     names_message,
@@ -44,6 +37,7 @@ from kafkaproto.tools.inspect.command_subject import (
 from kafkaproto.tools.inspect.json_stream import print_json
 from kafkaproto.tools.inspect.secret_values import report_hidden
 from kafkaproto.tools.inspect.stored_input import retry_with_prefix
+from kafkaproto.tools.inspect.usage import STDIN, TOOL, UsageError
 from kafkaproto.tools.runner import SUCCESS
 
 _OPTION = "--compare"

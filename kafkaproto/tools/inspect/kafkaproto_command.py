@@ -9,27 +9,29 @@ from __future__ import annotations
 import argparse
 import io
 import sys
-from collections.abc import Callable, Sequence
-from functools import partial
+from collections.abc import Callable, Container, Sequence
+from importlib import import_module
 
-from kafkaproto.backends.native import backend
 from kafkaproto.errors import KafkaProtoError, UnknownMessageError
 from kafkaproto.schema.directories import BUNDLED_RELEASE
-from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.arguments import USAGE, OneLineParser
-from kafkaproto.tools.inspect.colours import bulk_output
-from kafkaproto.tools.inspect.command_check_fork import add_check_fork
-from kafkaproto.tools.inspect.command_completion import add_completion
-from kafkaproto.tools.inspect.command_explain import add_explain
-from kafkaproto.tools.inspect.command_fixtures import add_fixtures
-from kafkaproto.tools.inspect.command_input import STDIN, TOOL, InputError, UsageError, report_other_text_readings
-from kafkaproto.tools.inspect.command_messages import add_decode, add_encode
-from kafkaproto.tools.inspect.command_schemas import add_schemas, load_set
-from kafkaproto.tools.inspect.command_tap import add_tap
-from kafkaproto.tools.inspect.command_wireshark import add_wireshark
+from kafkaproto.tools.inspect.usage import STDIN, TOOL, InputError, UsageError
 from kafkaproto.tools.runner import print_error, run_printing
 
 _INVALID_INPUT = 1
+
+_COMMANDS = {
+    "explain": ("command_explain", "show what each byte is, and where and why bytes are broken"),
+    "decode": ("command_messages", "bytes to Kafka's JSON form"),
+    "encode": ("command_messages", "Kafka's JSON form to bytes"),
+    "schemas": ("command_schemas", "list, show and compare message definitions"),
+    "fixtures": ("command_fixtures", "write test vectors as JSON, for a codec in any language"),
+    "check-fork": ("command_check_fork", "test a server's API key 94 on a disposable cluster, which is changed"),
+    "tap": ("command_tap", "proxy between clients and a cluster, and show each request with its response"),
+    "wireshark": ("command_wireshark", "write a dissector for Wireshark, which knows every message and version"),
+    "completion": ("command_completion", "print a shell completion script for all commands of this project"),
+}
+"""The module and the summary of each command. The module's function ``add_COMMAND`` adds the command's arguments."""
 
 _DESCRIPTION = """\
 Kafka's protocol on the command line: what bytes mean, bytes from JSON and back, and the message definitions themselves.
@@ -60,6 +62,8 @@ class _Parser(OneLineParser):
 
     def version(self) -> str:
         """Return the version, and whether the codec backend is native or pure Python."""
+        from kafkaproto.backends.native import backend
+
         return f"{super().version()} ({backend})"
 
 
@@ -83,6 +87,8 @@ def main(argv: Sequence[str] | None = None) -> int:
         return USAGE
     except (InputError, KafkaProtoError) as error:
         print_error(TOOL, str(error))
+        from kafkaproto.tools.inspect.command_input import report_other_text_readings
+
         report_other_text_readings(arguments)
         return _INVALID_INPUT
 
@@ -100,7 +106,7 @@ def _load_kafka_tool(name: str) -> Callable[[Sequence[str]], int] | None:
 
 
 def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
-    parser = build_parser()
+    parser = build_parser(frozenset(argv))
     arguments: argparse.Namespace
     arguments, leftovers = parser.parse_known_args(argv)
     # ``explain`` repeats the command line in its suggestions.
@@ -119,14 +125,17 @@ def _parse_arguments(argv: Sequence[str]) -> argparse.Namespace:
     return arguments
 
 
-@bulk_output()
 def _run_command(arguments: argparse.Namespace) -> int:
+    from kafkaproto.tools.inspect.colours import bulk_output
+    from kafkaproto.tools.inspect.command_schemas import load_set
+
     sources = [*arguments.global_schemas, *arguments.schemas]
     overlays = [*arguments.global_overlays, *arguments.overlays]
-    if arguments.name == "dump-log":
-        return _run_dump_log(arguments.positionals, sources, overlays)
-    command: Callable[[argparse.Namespace, SchemaSet], int] = arguments.command
-    return command(arguments, load_set(sources, overlays))
+    with bulk_output():
+        if arguments.name == "dump-log":
+            return _run_dump_log(arguments.positionals, sources, overlays)
+        exit_code: int = arguments.command(arguments, load_set(sources, overlays))
+        return exit_code
 
 
 def _run_dump_log(argv: Sequence[str], sources: Sequence[str], overlays: Sequence[str]) -> int:
@@ -138,33 +147,25 @@ def _run_dump_log(argv: Sequence[str], sources: Sequence[str], overlays: Sequenc
     return dump_log.main([*schemas_option, *argv])
 
 
-def build_parser() -> _Parser:
-    """Build the argument parser."""
+def build_parser(names: Container[str] | None = None) -> _Parser:
+    """Build the argument parser. With ``names``, only those commands get their arguments, and are imported."""
     parser = _Parser(prog=TOOL, description=_DESCRIPTION, epilog=_EXAMPLES)
     _add_source_options(parser, dest_prefix="global_")
     subparsers = parser.add_subparsers(metavar="COMMAND", dest="name", required=True, parser_class=_Parser)
 
-    commands: dict[str, tuple[Callable[[argparse.ArgumentParser], None], str]] = {
-        "explain": (add_explain, "show what each byte is, and where and why bytes are broken"),
-        "decode": (add_decode, "bytes to Kafka's JSON form"),
-        "encode": (add_encode, "Kafka's JSON form to bytes"),
-        "schemas": (
-            partial(add_schemas, add_sources=_add_source_options),
-            "list, show and compare message definitions",
-        ),
-        "fixtures": (add_fixtures, "write test vectors as JSON, for a codec in any language"),
-        "check-fork": (add_check_fork, "test a server's API key 94 on a disposable cluster, which is changed"),
-        "tap": (add_tap, "proxy between clients and a cluster, and show each request with its response"),
-        "wireshark": (add_wireshark, "write a dissector for Wireshark, which knows every message and version"),
-        "completion": (add_completion, "print a shell completion script for all commands of this project"),
-    }
-    for name, (add_arguments, summary) in commands.items():
+    for name, (module, summary) in _COMMANDS.items():
         description = f"{summary[0].upper()}{summary[1:]}."
         subparser = subparsers.add_parser(name, help=summary, description=description)
-        add_arguments(subparser)
-        # ``schemas`` adds these options to its own subcommands, and ``completion`` uses no definitions.
-        if name not in {"schemas", "completion"}:
-            _add_source_options(subparser)
+        if names is not None and name not in names:
+            continue
+        add_arguments = getattr(import_module(f"kafkaproto.tools.inspect.{module}"), f"add_{name.replace('-', '_')}")
+        if name == "schemas":
+            # It adds these options to its own subcommands.
+            add_arguments(subparser, add_sources=_add_source_options)
+        else:
+            add_arguments(subparser)
+            if name != "completion":
+                _add_source_options(subparser)
 
     # dump-log parses its own options, even --help. With NUL as the prefix, this parser sees no argument as an option.
     dump_log_parser = subparsers.add_parser(

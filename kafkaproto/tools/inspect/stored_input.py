@@ -20,7 +20,7 @@ from kafkaproto.explanation.rows import Explanation
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.sets import SchemaSet
-from kafkaproto.tools.inspect.command_input import TOOL, InputError
+from kafkaproto.tools.inspect.usage import TOOL, InputError
 from kafkaproto.tools.runner import print_error
 
 _LENGTH_ADVICE = "add the length prefix if a frame lacks it"

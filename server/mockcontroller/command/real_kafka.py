@@ -122,17 +122,20 @@ def main(argv: Sequence[str] | None = None) -> int:
 
     Raises ``SystemExit`` for ``--help`` and invalid options.
     """
+    arguments = sys.argv[1:] if argv is None else list(argv)
+    parser = build_parser()
+    options = None if _is_tool_call(arguments) else parser.parse_args(arguments)
+
+    # The help does without these modules.
     from kafkaproto.kraft.binaries.errors import KafkaUnavailable
     from kafkaproto.tools.runner import print_error
     from mockcontroller.real_kafka.process import NodeFailedError
 
-    arguments = sys.argv[1:] if argv is None else list(argv)
-    parser = build_parser()
     try:
-        if _is_tool_call(arguments):
+        if options is None:
             version, tool_name, *tool_arguments = arguments
             return _run_tool(version, tool_name, tool_arguments)
-        node = _build_node(parser, parser.parse_args(arguments))
+        node = _build_node(parser, options)
         return _run(node)
     except (NodeFailedError, KafkaUnavailable, OSError, EOFError) as error:
         print_error(PROGRAM, str(error))

@@ -9,14 +9,12 @@ from __future__ import annotations
 import json
 import shutil
 import zipfile
-from functools import cache
 from pathlib import Path
 
 import pytest
 
 import kafkaproto
 from kafkaproto.schema.directories import bundled_directory
-from kafkaproto.tools.inspect import kafkaproto_command
 from kafkaproto.tools.inspect.kafkaproto_command import main
 from tests.codec.messages.schema_sets import DEFINITION_COUNT, write_definitions
 from tests.support.codec.command_runs import FRAME, NAME, Capture, run_failing
@@ -83,9 +81,7 @@ def test_show_prints_the_layout_of_a_version(capsys: Capture) -> None:
     assert rows["log_dirs"] == ["not in this version", "rejected if set"]
 
 
-def test_every_version_can_be_shown(capsys: Capture, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Building the parser for each of the calls would take most of the time.
-    monkeypatch.setattr(kafkaproto_command, "build_parser", cache(kafkaproto_command.build_parser))
+def test_every_version_can_be_shown(capsys: Capture) -> None:
     schemas = kafkaproto.SchemaSet.bundled()
     for name in schemas.names:
         assert main(["schemas", "show", name]) == 0

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from everyfault.command import main as every_fault
+from everyfault.command.invocation import EXIT_WRONG
 
 MARKER = re.compile(r"Mk7\w*|\w*Qz9")
 """Matches either end of a marker, so that a cut marker is found too."""
@@ -77,7 +78,7 @@ def check_all_forms(script, address, options, pytester, monkeypatch, capsys):
 
     forms = {}
     for form in ("text", "json"):
-        assert every_fault.main([*flags, "--format", form, "--", *command]) == every_fault.EXIT_WRONG
+        assert every_fault.main([*flags, "--format", form, "--", *command]) == EXIT_WRONG
         forms[form] = "".join(capsys.readouterr())
     forms |= {name: Path(name).read_text() for name in ("report.html", "report.xml")}
     forms["pytest"] = run_pytest(pytester, "every_fault(command, **options)", command, {**options, "setup": setup})

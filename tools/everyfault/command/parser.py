@@ -5,14 +5,21 @@ from __future__ import annotations
 import argparse
 import textwrap
 
-from everyfault.application.faults.situations.copies import DEFAULT_RECORDS
-from everyfault.application.faults.syntax import format_defaults, format_names_for_help
-from everyfault.application.model.settings import INPUT_FORMATS, RECORD_PARTS, SERVICE_BROKER_COUNT
-from everyfault.cases.fault_specs import DEFAULT_FAULTS, LOST_ENVELOPE
 from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.risks import ALL_RISKS, FAILING_BY_DEFAULT, FAILING_CONDITIONS, RiskCode
-from everyfault.entry_points import USABLE
-from everyfault.modes import SETTING_DEFAULTS
+from everyfault.command.help_facts import (
+    ADMIN_FAULTS,
+    APPLICATION_FAULTS,
+    DEFAULT_RECORDS,
+    FAULTS_OF_REAL_BROKERS,
+    FAULTS_OF_SERVICES,
+    INPUT_FORMATS,
+    LOST_ENVELOPE,
+    MOCK_OPTION_NAMES,
+    RECORD_PARTS,
+    SERVICE_BROKER_COUNT,
+    SETTING_DEFAULTS,
+)
 from kafkaproto.common.text_files import MAX_FILE_BYTES
 from kafkaproto.tools.arguments import OneLineParser
 from mockcontroller.command.arguments import add_options
@@ -128,16 +135,16 @@ def _describe_faults() -> str:
             f"The actions of {MOCK_PROGRAM} --fault are faults here too, such as drop=after.",
             "broker-errors injects errors that clients should retry, such as NOT_COORDINATOR.",
             f"{ITEM_ERROR} rejects one item of an admin client's write, such as a topic, with a permanent error.",
-            f"These need real brokers: {format_names_for_help(needs_service=False)}.",
-            f"These need --service: {format_names_for_help(needs_service=True)}.",
+            f"These need real brokers: {FAULTS_OF_REAL_BROKERS}.",
+            f"These need --service: {FAULTS_OF_SERVICES}.",
             "backlog, leader-churn and group-churn invent records, so they run only by name or with --invent-records.",
         ),
         "default faults": (
-            f"An admin client gets {DEFAULT_FAULTS.replace(',', ', ')}.",
+            f"An admin client gets {ADMIN_FAULTS.replace(',', ', ')}.",
             f"It also gets {ITEM_ERROR} once for each kind of write with items.",
             f"A write through a broker gets {LOST_ENVELOPE}, where a false failure only warns unless --faults is set.",
             "At a broker it also gets stale-read, which only warns unless --faults names it.",
-            f"An application gets {format_defaults().replace(',', ', ')}.",
+            f"An application gets {APPLICATION_FAULTS.replace(',', ', ')}.",
             "It also gets rejected-batch at each topic that it writes, and faults at --dependency and --output-http.",
             "A service gets only some of those cases, and others that need --service. --faults all adds the rest.",
         ),
@@ -367,7 +374,7 @@ def _add_report_options(parser: argparse.ArgumentParser) -> None:
 
 def _list_mock_options() -> dict[str, list[Option]]:
     """Return the further options of ``mock-controller`` that apply to this command, by their headings."""
-    names = USABLE.keys() - _APPLICATION_HELP.keys()
+    names = set(MOCK_OPTION_NAMES) - _APPLICATION_HELP.keys()
     groups = {
         heading: [_adapt(option) for option in options if option.name in names] for heading, options in GROUPS.items()
     }
