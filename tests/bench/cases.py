@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, partial
 from pathlib import Path
 
 import kafkaproto
 from kafkaproto import Message
-from kafkaproto.messages import MetadataResponse
+from kafkaproto.messages import FetchResponse, MetadataResponse
+from kafkaproto.messages.fetch_response import FetchableTopicResponse, PartitionData
 
 _SAMPLES = Path(__file__).parent / "samples"
 
@@ -20,8 +22,8 @@ class Case:
     letter: str
     """The id by which the targets refer to the sample."""
     title: str
-    file: str | None
-    """None only for `SHRUNKEN`, which is derived from another sample."""
+    source: str | Callable[[], bytes]
+    """The name of the sample's file, or the function that derives the sample from another one."""
     name: str
     version: int
     has_header: bool = False
@@ -30,7 +32,7 @@ class Case:
     @cached_property
     def data(self) -> bytes:
         """The encoded sample, without a size prefix."""
-        return (_SAMPLES / self.file).read_bytes() if self.file else _build_shrunken_metadata()
+        return (_SAMPLES / self.source).read_bytes() if isinstance(self.source, str) else self.source()
 
     @cached_property
     def message(self) -> Message:
@@ -48,7 +50,7 @@ class Case:
 _METADATA = Case(
     letter="c",
     title="MetadataResponse v12, 1,000 partitions",
-    file="metadata_v12.bin",
+    source="metadata_v12.bin",
     name="MetadataResponse",
     version=12,
 )
@@ -56,33 +58,30 @@ MESSAGES = (
     Case(
         letter="a",
         title="request header v2 and key 94",
-        file="unregctl_v0.bin",
+        source="unregctl_v0.bin",
         name="UnregisterControllerRequest",
         version=0,
         has_header=True,
     ),
-    Case(letter="b", title="ApiVersionsResponse v4", file="apiversions_v4.bin", name="ApiVersionsResponse", version=4),
+    Case(
+        letter="b", title="ApiVersionsResponse v4", source="apiversions_v4.bin", name="ApiVersionsResponse", version=4
+    ),
     _METADATA,
     Case(
         letter="d",
         title="BrokerRegistrationRequest v4",
-        file="brokerreg_v4.bin",
+        source="brokerreg_v4.bin",
         name="BrokerRegistrationRequest",
         version=4,
     ),
     Case(
         letter="d2",
         title="RegisterControllerRecord v0",
-        file="regctlrec_v0.bin",
+        source="regctlrec_v0.bin",
         name="RegisterControllerRecord",
         version=0,
     ),
 )
-
-SHRUNKEN = Case(
-    letter="c2", title="the same, one partition in ten shrunken", file=None, name="MetadataResponse", version=12
-)
-"""Case ``c`` with some shorter ISRs, which break up the runs of equally shaped items that the codec reads at once."""
 
 BATCH = (_SAMPLES / "batch1000.bin").read_bytes()
 """1,000 records, uncompressed."""
@@ -96,3 +95,34 @@ def _build_shrunken_metadata() -> bytes:
     for partition in partitions[::10]:
         partition.isr_nodes = partition.isr_nodes[:-1]
     return kafkaproto.encode(message, _METADATA.version)
+
+
+def build_fetch_response(partition_count: int) -> bytes:
+    """Return the body of a Fetch response in which each partition has `BATCH` as its records."""
+    partitions = [
+        PartitionData(
+            partition_index=index, high_watermark=1000, last_stable_offset=1000, log_start_offset=0, records=BATCH
+        )
+        for index in range(partition_count)
+    ]
+    response = FetchResponse(session_id=1, responses=[FetchableTopicResponse(topic="orders", partitions=partitions)])
+    return kafkaproto.encode(response, FETCH.version)
+
+
+SHRUNKEN = Case(
+    letter="c2",
+    title="the same, one partition in ten shrunken",
+    source=_build_shrunken_metadata,
+    name="MetadataResponse",
+    version=12,
+)
+"""Case ``c`` with some shorter ISRs, which break up the runs of equally shaped items that the codec reads at once."""
+
+FETCH = Case(
+    letter="f",
+    title="FetchResponse v12, 10 batches",
+    source=partial(build_fetch_response, partition_count=10),
+    name="FetchResponse",
+    version=12,
+)
+"""A message that consists almost entirely of records, which every codec leaves as bytes."""
