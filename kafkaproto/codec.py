@@ -11,6 +11,8 @@ Such a value may still be valid.
 
 A value that one implementation rejects is passed to the next. Invalid bytes raise ``DecodeError`` at once, and the
 reference codec finds the reason on demand. Each implementation is imported and built at its first use.
+
+The readers take any buffer and read it in place. Each decoded value is a copy, so the caller may reuse the buffer.
 """
 
 from __future__ import annotations
@@ -21,18 +23,21 @@ from functools import cached_property, partial
 from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 from kafkaproto.backends.native import backend
+from kafkaproto.common.buffers import view_bytes
 from kafkaproto.errors import DecodeError, Location, Refused
 from kafkaproto.layout.nodes import HeaderValues, Layout
 from kafkaproto.messages.base import Message, Struct
 
 if TYPE_CHECKING:
+    from typing_extensions import Buffer
+
     from kafkaproto.backends.native import _native
     from kafkaproto.backends.reference.codec import ReferenceCodec
 
 H = TypeVar("H")
 
-Read = Callable[[bytes, int], tuple[Message, int]]
-"""Takes bytes and an offset, and returns the message there and the offset after it, or raises one of ``REFUSALS``."""
+Read = Callable[["Buffer", int], tuple[Message, int]]
+"""Takes a buffer and an offset, and returns the message there and the offset after it, or raises one of ``REFUSALS``."""
 
 Write = Callable[[Message], bytes]
 
@@ -41,6 +46,11 @@ REFUSALS = (Refused, struct.error, IndexError)
 
 API_KEY_AND_VERSION = slice(4, 8)
 """The position of the API key and version in a request frame."""
+
+_unpack_api_key_and_version = struct.Struct("4x4s").unpack_from
+
+_MAX_KEPT_BYTES = 2**20
+"""The most bytes that an error copies from a buffer. That copy takes about as long as a small message's diagnosis."""
 
 
 class Codec:
@@ -93,7 +103,7 @@ class Codec:
 
     @cached_property
     def read(self) -> Read:
-        """The fastest reader. It accepts only ``bytes``, and not for instance a ``bytearray``."""
+        """The fastest reader."""
         return self.native.decode if self.native else self.compiled_read
 
     @cached_property
@@ -123,16 +133,29 @@ class Codec:
         except REFUSALS:
             raise self.refusal(data, offset) from None
 
-    def refusal(self, data: bytes, offset: int) -> DecodeError:
-        """Return the error for bytes that ``read`` rejected. Its reason is computed on demand."""
-        return DecodeError(partial(self._diagnose, data, offset), message=self.layout.message)
+    def refusal(self, data: Buffer, offset: int) -> DecodeError:
+        """Return the error for bytes that ``read`` rejected. Its reason is computed on demand.
 
-    def _diagnose(self, data: bytes, offset: int) -> tuple[str, Location]:
+        The caller may reuse a buffer other than ``bytes``, so the error keeps a copy from ``offset`` on. If that part
+        is large, the reason is computed at once instead, which reads only the message.
+        """
+        name = self.layout.message
+        if type(data) is bytes:
+            return DecodeError(partial(self._diagnose, data, offset), message=name)
+        with view_bytes(data) as view:
+            start = min(offset, len(view))
+            if len(view) - start > _MAX_KEPT_BYTES:
+                return DecodeError(*self._diagnose(view, offset), message=name)
+            rest = view[start:].tobytes()
+        return DecodeError(partial(self._diagnose, rest, offset - start, skipped=start), message=name)
+
+    def _diagnose(self, data: Buffer, offset: int, *, skipped: int = 0) -> tuple[str, Location]:
+        """Find the reason and the location of an error. ``skipped`` bytes of the caller's buffer precede ``data``."""
         try:
             self.reference.decode(data, offset)
         except DecodeError as error:
-            return error.reason, (error.path, error.offset)
-        return "rejected only by the fast decoder, which is a bug in kafkaproto", ("", offset)
+            return error.reason, (error.path, skipped + error.offset)
+        return "rejected only by the fast decoder, which is a bug in kafkaproto", ("", skipped + offset)
 
     def encode(self, message: Message) -> bytes:
         """Encode the message. Raises ``EncodeError`` or ``UnsupportedVersionError`` if it doesn't fit this version."""
@@ -152,7 +175,7 @@ class Codec:
         return self.reference.encode(message)
 
 
-def frame_reader(header: Codec, body: Codec, holder: type[H]) -> Callable[[bytes], H]:
+def frame_reader(header: Codec, body: Codec, holder: type[H]) -> Callable[[Buffer], H]:
     """Return a function that reads a frame with this header and body into an instance of ``holder``.
 
     The function may raise one of ``REFUSALS``, and always does so if the layouts can't be compiled.
@@ -168,8 +191,8 @@ def frame_reader(header: Codec, body: Codec, holder: type[H]) -> Callable[[bytes
 
 
 def any_request_reader(
-    readers: dict[bytes, Callable[[bytes], H]], otherwise: Callable[[bytes], H]
-) -> Callable[[bytes], H]:
+    readers: dict[bytes, Callable[[Buffer], H]], otherwise: Callable[[Buffer], H]
+) -> Callable[[Buffer], H]:
     """Return a function that reads the frame of any request.
 
     ``readers`` maps the four bytes of a frame's API key and version to a function from ``frame_reader``. The caller
@@ -180,13 +203,15 @@ def any_request_reader(
 
         return _native.Requests(readers, otherwise).decode
 
-    def decode(frame: bytes) -> H:
-        # The fast readers accept only ``bytes``.
-        if type(frame) is bytes:
-            try:
+    def decode(frame: Buffer) -> H:
+        try:
+            if type(frame) is bytes:
                 return readers[frame[API_KEY_AND_VERSION]](frame)
-            except (KeyError, *REFUSALS):
-                pass
+            return readers[_unpack_api_key_and_version(frame)[0]](frame)
+        except (KeyError, BufferError, *REFUSALS):  # a buffer with gaps raises BufferError
+            pass
+        # An error's traceback keeps this variable, which must not pin the caller's buffer.
+        frame = bytes(frame)
         return otherwise(frame)
 
     return decode

@@ -1,6 +1,10 @@
 """``MessageCodec``: finds messages in a set of definitions, and converts them to and from bytes and JSON.
 
 The argument ``which`` of many methods is a message's class or its name.
+
+An error's traceback keeps the variables of each function, and a ``memoryview`` among them would prevent the caller from
+resizing or closing its buffer. So a method drops ``data`` before it raises a ``DecodeError``. It also raises the error
+outside the ``except`` block, since the reader's own exception would otherwise remain as the context.
 """
 
 from __future__ import annotations
@@ -17,6 +21,8 @@ from kafkaproto.schema.definitions import Definitions
 from kafkaproto.schema.model import MessageKind, MessageSchema
 
 if TYPE_CHECKING:
+    from typing_extensions import Buffer
+
     from kafkaproto.backends.native import _native
     from kafkaproto.explanation.rows import Explanation
     from kafkaproto.jsonform import JsonForm, JsonValue
@@ -110,48 +116,53 @@ class MessageCodec:
         return class_or_name.schema()
 
     @overload
-    def decode(self, which: type[M], version: int, data: bytes) -> M: ...
+    def decode(self, which: type[M], version: int, data: Buffer) -> M: ...
     @overload
-    def decode(self, which: str, version: int, data: bytes) -> Message: ...
-    def decode(self, which: type[Message] | str, version: int, data: bytes) -> Message:
-        """Decode a message from all of ``data``.
+    def decode(self, which: str, version: int, data: Buffer) -> Message: ...
+    def decode(self, which: type[Message] | str, version: int, data: Buffer) -> Message:
+        """Decode a message from all of ``data``, which may be any buffer.
 
         Raises ``DecodeError`` if the bytes are not this message, or if some are left over. Raises
         ``UnsupportedVersionError`` if the message doesn't have this version, and ``UnknownMessageError`` if the set has
         no message with this name.
         """
         read = self._readers.get((which, version)) or self._cache_reader(which, version)
-        if type(data) is not bytes:
-            data = bytes(data)
+        size = len(data) if type(data) is bytes else memoryview(data).nbytes
         try:
             message, end = read(data, 0)
         except REFUSALS:
-            raise codec_of(self._resolve_schema(which), version).refusal(data, offset=0) from None
-        if end != len(data):
-            raise DecodeError(f"{len(data) - end} bytes left over", ("", end), message=type(message).__name__)
-        return message
+            data = bytes(data)
+        else:
+            if end == size:
+                return message
+            del data
+            raise DecodeError(f"{size - end} bytes left over", ("", end), message=type(message).__name__)
+        raise codec_of(self._resolve_schema(which), version).refusal(data, offset=0)
 
     @overload
-    def decode_prefix(self, which: type[M], version: int, data: bytes, offset: int = 0) -> tuple[M, int]: ...
+    def decode_prefix(self, which: type[M], version: int, data: Buffer, offset: int = 0) -> tuple[M, int]: ...
     @overload
-    def decode_prefix(self, which: str, version: int, data: bytes, offset: int = 0) -> tuple[Message, int]: ...
+    def decode_prefix(self, which: str, version: int, data: Buffer, offset: int = 0) -> tuple[Message, int]: ...
     def decode_prefix(
-        self, which: type[Message] | str, version: int, data: bytes, offset: int = 0
+        self, which: type[Message] | str, version: int, data: Buffer, offset: int = 0
     ) -> tuple[Message, int]:
         """Decode the message that begins at ``offset``, and return it and its size in bytes.
 
-        More bytes may follow the message. Otherwise this raises the same errors as ``decode``.
+        More bytes may follow the message, and cost no time. Otherwise this raises the same errors as ``decode``.
         """
         read = self._readers.get((which, version)) or self._cache_reader(which, version)
         if offset < 0:
             raise ValueError(f"an offset of {offset}")
-        if type(data) is not bytes:
-            data = bytes(data)
         try:
             message, end = read(data, offset)
         except REFUSALS:
-            raise codec_of(self._resolve_schema(which), version).refusal(data, offset) from None
-        return message, end - offset
+            pass
+        else:
+            return message, end - offset
+        try:
+            raise codec_of(self._resolve_schema(which), version).refusal(data, offset)
+        finally:
+            del data
 
     def _cache_reader(self, class_or_name: type[Message] | str, version: int) -> Read:
         read = codec_of(self._resolve_schema(class_or_name), version).read
@@ -200,7 +211,7 @@ class MessageCodec:
             pass
         return _load_json_form(self._resolve_schema(which), version).from_json(value)
 
-    def explain(self, which: type[Message] | str, version: int, data: bytes) -> Explanation:
+    def explain(self, which: type[Message] | str, version: int, data: Buffer) -> Explanation:
         """Explain each byte of ``data``, and the location and cause of any error.
 
         ``str()`` of the result is the annotated view. Invalid bytes raise no error. ``UnsupportedVersionError`` and

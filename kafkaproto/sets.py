@@ -6,6 +6,9 @@ a jar. The argument ``which`` of the inherited methods is a message's class or i
 Each frame first goes to a fast reader or writer for whole frames, which is cached per message and version. A fast
 reader raises one of ``REFUSALS`` for bytes that it cannot handle. The ``_in_parts`` methods are the fallback: they
 process the header and the body separately, and either succeed or raise a descriptive error.
+
+A frame may be any buffer. The fast readers read it in place. The fallback gets a copy, which also replaces the variable
+``frame``, so that the traceback of an error does not prevent the caller from resizing or closing its buffer.
 """
 
 from __future__ import annotations
@@ -30,6 +33,8 @@ from kafkaproto.schema.model import MessageKind, MessageSchema
 from kafkaproto.schema.sources import path_entries
 
 if TYPE_CHECKING:
+    from typing_extensions import Buffer
+
     from kafkaproto.explanation.rows import Explanation
 
 _API_KEY_OFFSET = frames.LENGTH_BYTES
@@ -38,7 +43,7 @@ _NO_FURTHER_FIELDS: dict[str, object] = {}
 
 
 class _RequestDecoder(Protocol):
-    def __call__(self, frame: bytes) -> Request: ...
+    def __call__(self, frame: Buffer) -> Request: ...
 
 
 class SchemaSet(MessageCodec):
@@ -56,8 +61,8 @@ class SchemaSet(MessageCodec):
 
     def __init__(self, definitions: Definitions) -> None:
         super().__init__(definitions)
-        self._request_readers: dict[bytes, Callable[[bytes], Request]] = {}
-        self._response_readers: dict[tuple[int | type[Message], int], Callable[[bytes], Response]] = {}
+        self._request_readers: dict[bytes, Callable[[Buffer], Request]] = {}
+        self._response_readers: dict[tuple[int | type[Message], int], Callable[[Buffer], Response]] = {}
         self._frame_writers: dict[tuple[type[Message], int], Callable[..., bytes]] = {}
         # This is an attribute instead of a method, so that a call can reach the C codec without running Python code.
         decode_request = any_request_reader(self._request_readers, otherwise=self._decode_unusual_request)
@@ -112,8 +117,12 @@ class SchemaSet(MessageCodec):
             raise UnknownMessageError(f"{kind.value} with API key {api_key}", f"{schema.name} has no versions left")
         return schema
 
-    def decode_request_header(self, frame: bytes, header_version: int) -> tuple[RequestHeader, int]:
+    def decode_request_header(self, frame: Buffer, header_version: int) -> tuple[RequestHeader, int]:
         """Return the header of a request frame, and the offset of the body in the frame. Raises ``DecodeError``."""
+        try:
+            return self._decode_header(RequestHeader, frame, header_version)
+        except DecodeError:
+            frame = bytes(frame)
         return self._decode_header(RequestHeader, frame, header_version)
 
     def _find_header_class(self, bundled_class: type[M], version: int) -> type[M]:
@@ -124,7 +133,7 @@ class SchemaSet(MessageCodec):
         header_schema, header_version = frames.header_of(self.definitions, schema, version)
         return codec_of(header_schema, header_version)
 
-    def _decode_header(self, bundled_class: type[M], frame: bytes, version: int) -> tuple[M, int]:
+    def _decode_header(self, bundled_class: type[M], frame: Buffer, version: int) -> tuple[M, int]:
         """Return the header of a frame, and the offset of the body."""
         header_class = self._find_header_class(bundled_class, version)
         try:
@@ -141,32 +150,34 @@ class SchemaSet(MessageCodec):
             raise error.within("body") from None
         return body, len(frame) - offset - size
 
-    def _decode_unusual_request(self, frame: bytes) -> Request:
-        """Decode a request that has no cached reader yet, that its reader rejects, or whose type isn't ``bytes``."""
+    def _decode_unusual_request(self, frame: Buffer) -> Request:
+        """Decode a request that has no cached reader yet, or that its reader rejects."""
         frame = bytes(frame)
         if frame[API_KEY_AND_VERSION] in self._request_readers:
             return self._decode_request_in_parts(frame)
         decode = self.request_decoder(frame)
         return decode(frame)
 
-    def request_decoder(self, frame: bytes) -> Callable[[bytes], Request]:
+    def request_decoder(self, frame: Buffer) -> Callable[[Buffer], Request]:
         """Return a function that decodes every request with the API key and version of this frame.
 
         The function is faster than ``decode_request``, and raises the same errors. The caller must check each frame's
         API key and version.
         """
+        frame = bytes(frame)
         read = self._cache_request_reader(frame)
         decode_in_parts = self._decode_request_in_parts
 
-        def decode(frame: bytes) -> Request:
+        def decode(frame: Buffer) -> Request:
             try:
                 return read(frame)
             except REFUSALS:
-                return decode_in_parts(frame)
+                frame = bytes(frame)
+            return decode_in_parts(frame)
 
         return decode
 
-    def _cache_request_reader(self, frame: bytes) -> Callable[[bytes], Request]:
+    def _cache_request_reader(self, frame: bytes) -> Callable[[Buffer], Request]:
         schema, version = self._identify_request(frame)
         read = frame_reader(self._find_header_codec(schema, version), codec_of(schema, version), Request)
         self._request_readers[frame[API_KEY_AND_VERSION]] = read
@@ -196,10 +207,10 @@ class SchemaSet(MessageCodec):
         return Request(header, header_version, body, trailing)
 
     @overload
-    def decode_response(self, frame: bytes, api_key: type[M], version: int) -> Response[M]: ...
+    def decode_response(self, frame: Buffer, api_key: type[M], version: int) -> Response[M]: ...
     @overload
-    def decode_response(self, frame: bytes, api_key: int, version: int) -> Response: ...
-    def decode_response(self, frame: bytes, api_key: int | type[Message], version: int) -> Response:
+    def decode_response(self, frame: Buffer, api_key: int, version: int) -> Response: ...
+    def decode_response(self, frame: Buffer, api_key: int | type[Message], version: int) -> Response:
         """Decode a response from its whole frame. ``api_key`` and ``version`` are those of the request.
 
         With the response's class in place of the API key, type checkers know the class of the body.
@@ -207,13 +218,15 @@ class SchemaSet(MessageCodec):
         Trailing bytes are allowed, and counted. Raises ``DecodeError`` for invalid bytes, and ``UnknownMessageError``
         or ``UnsupportedVersionError`` if there is no such response.
         """
-        if type(frame) is not bytes:
+        read = self._response_readers.get((api_key, version))
+        if read is None:
             frame = bytes(frame)
-        read = self._response_readers.get((api_key, version)) or self._cache_response_reader(frame, api_key, version)
+            read = self._cache_response_reader(frame, api_key, version)
         try:
             return read(frame)
         except REFUSALS:
-            return self._decode_response_in_parts(frame, api_key, version)
+            frame = bytes(frame)
+        return self._decode_response_in_parts(frame, api_key, version)
 
     def _find_response(self, key_or_class: int | type[Message]) -> MessageSchema:
         if not isinstance(key_or_class, type):
@@ -225,7 +238,7 @@ class SchemaSet(MessageCodec):
 
     def _cache_response_reader(
         self, frame: bytes, key_or_class: int | type[Message], version: int
-    ) -> Callable[[bytes], Response]:
+    ) -> Callable[[Buffer], Response]:
         frames.check_length(frame)
         schema = self._find_response(key_or_class)
         read = frame_reader(self._find_header_codec(schema, version), codec_of(schema, version), Response)
@@ -241,13 +254,13 @@ class SchemaSet(MessageCodec):
         body, trailing = self._decode_body(schema, version, frame, body_offset)
         return Response(header, header_version, body, trailing)
 
-    def explain_request(self, frame: bytes) -> Explanation:
+    def explain_request(self, frame: Buffer) -> Explanation:
         """Explain the whole frame of a request. Invalid bytes raise no error."""
         from kafkaproto.explanation.frames import explain_request
 
         return explain_request(bytes(frame), self._identify_request, self.definitions)
 
-    def explain_response(self, frame: bytes, api_key: int | type[Message], version: int) -> Explanation:
+    def explain_response(self, frame: Buffer, api_key: int | type[Message], version: int) -> Explanation:
         """Explain the whole frame of a response. The arguments are those of ``decode_response``."""
         from kafkaproto.explanation.frames import explain_response
 

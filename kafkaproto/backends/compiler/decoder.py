@@ -3,6 +3,7 @@
 The input is a *layout*: a tree of nodes that describes the bytes of one version. HeartbeatResponse v1 becomes::
 
     def decode(data, o):
+        if type(data) is not bytes: data = view_bytes(data)
         message = new(HeartbeatResponse)
         message.unknown_tagged_fields = ()
         message.throttle_time_ms, message.error_code = READ_ih(data, o)
@@ -10,6 +11,8 @@ The input is a *layout*: a tree of nodes that describes the bytes of one version
 
 ``new`` is ``object.__new__``, which skips ``__init__``, so the function must set every attribute. Formats are those of
 the module ``struct``: ``i`` is an int32, ``h`` an int16, ``b`` an int8, ``B`` an unsigned byte and ``?`` a boolean.
+
+``data`` is ``bytes`` or a flat view of the caller's buffer. A slice of a view shares its memory, so a value is a copy.
 
 Consecutive fields of fixed size are gathered in a *run*, which is unpacked in one call. A run ends with a value that
 determines what follows: a length, a number of tagged fields, or the byte that says whether a struct is null.
@@ -35,6 +38,7 @@ from kafkaproto.backends.compiler.source import (
     plus,
     size_of,
 )
+from kafkaproto.common.buffers import view_bytes
 from kafkaproto.layout import nodes
 from kafkaproto.messages.base import Struct as MessageStruct
 
@@ -78,6 +82,7 @@ def write_reader(source: Source, layout: nodes.Layout, classes: Classes) -> None
     with source.open_function("decode(data, o)"):
         reader = Reader(source, classes)
         with reader.collect_prologue():
+            reader.accept_any_buffer()
             message = source.allocate_local("message")
             reader.read_struct(layout.root, message)
             reader.flush()
@@ -128,6 +133,10 @@ class Reader:
     def add_to_prologue(self, line: str) -> None:
         """Add this line to the function's prologue."""
         self._prologue[line] = None
+
+    def accept_any_buffer(self) -> None:
+        """Begin the function by replacing a buffer other than ``bytes`` with a flat view of it."""
+        self.add_to_prologue(f"if type(data) is not bytes: data = {self.source.bind_global(view_bytes)}(data)")
 
     def define_data_size(self) -> str:
         """Return the name of the local variable with the size of the data."""
@@ -350,7 +359,7 @@ class Reader:
             source.add_line(f"{end} = {plus(f'o + {length}', self.distance - shift)}")
             # A slice past the end of the data would be truncated without an error.
             self.reject_if(f"{end} > {self.define_data_size()}")
-            source.add_line(store(f"data[{start}:{end}]"))
+            source.add_line(store(f"data[{start}:{end}] if type(data) is bytes else data[{start}:{end}].tobytes()"))
             source.add_line(f"o = {end}")
 
         self.read_unless_null(length, shift, nullable=node.nullable, store=store, read=read)

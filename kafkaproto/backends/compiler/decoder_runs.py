@@ -98,7 +98,7 @@ def fixed_items(reader: Reader, node: nodes.Struct, count: str, items: str, stor
         return
     # No item has tagged fields if the last byte of each, the number of its tagged fields, is zero. If there are as many
     # zeros as items, there are also enough bytes for all items.
-    with source.open_block(f"if {chunk}[{item_size - 1}::{item_size}].count(0) == {item_count}:"):
+    with source.open_block(f"if bytes({chunk})[{item_size - 1}::{item_size}].count(0) == {item_count}:"):
         read_chunk()
     with source.open_block("else:"):
         plain_items(reader, node, count=item_count, items=items, store=store)

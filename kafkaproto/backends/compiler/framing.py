@@ -3,6 +3,7 @@
 For HeartbeatResponse v0 they are as follows, without the lines for defaults and unknown tagged fields::
 
     def decode_frame(data):
+        if type(data) is not bytes: data = view_bytes(data)
         o = 0
         header = new(ResponseHeader)
         message = new(HeartbeatResponse)
@@ -59,6 +60,7 @@ def write_frame_reader(source: Source, framed: Framed, holder: type) -> None:
         reader = Reader(source, framed.classes)
         # The prologue has the setup lines that the block turned out to need, such as ``size = len(data)``.
         with reader.collect_prologue():
+            reader.accept_any_buffer()
             source.add_line("o = 0")
             length = source.allocate_local("frame_length")
             header = source.allocate_local("header")

@@ -21,7 +21,7 @@ from uuid import UUID
 from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
 from kafkaproto.errors import Refused
 from kafkaproto.layout import nodes
-from kafkaproto.messages.base import Struct
+from kafkaproto.messages.base import Struct, UnknownTag
 
 
 def json_converter(layout: nodes.Layout, classes: Mapping[str, type[Struct]], *, to_json: bool) -> Callable[[Any], Any]:
@@ -33,13 +33,26 @@ def _reject() -> NoReturn:
     raise Refused
 
 
+def _check_tags(tags: object) -> None:
+    """Reject anything but a list or tuple of unknown tagged fields, each with a number and bytes."""
+    if not isinstance(tags, list | tuple):
+        raise Refused
+    for tag in tags:
+        if (
+            type(tag) is not UnknownTag
+            or type(tag.tag) is not int
+            or type(tag.data) not in (bytes, bytearray, memoryview)
+        ):
+            raise Refused
+
+
 class _Compiler:
     """Compiles the converters of one message and its nested structs, in one direction."""
 
     def __init__(self, classes: Mapping[str, type[Struct]], *, to_json: bool) -> None:
         self._classes = classes
         self._to_json = to_json
-        helpers = (UUID, b64decode, b64encode, isfinite, uuid_from_text, uuid_to_text, _reject)
+        helpers = (UUID, b64decode, b64encode, isfinite, uuid_from_text, uuid_to_text, _check_tags, _reject)
         self._globals: dict[str, Any] = {helper.__name__: helper for helper in helpers}
 
     def compile(self, struct: nodes.Struct) -> Callable[[Any], Any]:
@@ -58,7 +71,10 @@ class _Compiler:
         return converter
 
     def _generate_to_json(self, struct: nodes.Struct, tagged: list[nodes.Field]) -> Iterator[str]:
-        yield "if type(value) is not cls or value.unknown_tagged_fields: _reject()"
+        yield "if type(value) is not cls: _reject()"
+        # The JSON form omits unknown tagged fields, but only a version with a tag section may have them.
+        check = "_reject()" if struct.tags is None else "_check_tags(value.unknown_tagged_fields)"
+        yield f"if value.unknown_tagged_fields: {check}"
         for absent in struct.absent:
             if not absent.ignorable:
                 yield f"if value.{absent.attribute} != default.{absent.attribute}: _reject()"
@@ -108,7 +124,7 @@ class _Compiler:
             case nodes.Text():
                 return "item", "type(item) is str"
             case nodes.Blob() if self._to_json:
-                return "b64encode(item).decode()", "type(item) is bytes"
+                return "b64encode(item).decode()", "type(item) in (bytes, bytearray, memoryview)"
             case nodes.Blob():
                 return "b64decode(item, validate=True)", "type(item) is str"
         match node.scalar:

@@ -2,7 +2,7 @@
 
 Many functions take ``data``, an offset ``o``, and a distance ``d``. They read at ``o + d``, and return a new ``o`` for
 the same distance. The distance is a constant in compiled code: it counts the bytes of fixed size that were read since
-``o`` last changed.
+``o`` last changed. ``data`` may also be a flat view of the caller's buffer, of which no result may keep a slice.
 
 Invalid input raises `Refused`, or ``IndexError`` or ``struct.error`` if the data ends early. These carry no location:
 the slower reference codec finds it, and the reason.
@@ -18,6 +18,7 @@ from collections.abc import Callable, Sequence
 from struct import Struct
 from typing import Any
 
+from kafkaproto.common.buffers import view_bytes
 from kafkaproto.errors import Refused
 from kafkaproto.layout.nodes import MAX_ELEMENTS, MAX_TAGS, MAX_TEXT, MAX_VARINT_BYTES
 from kafkaproto.layout.varints import write_varint
@@ -101,7 +102,7 @@ def unknown_tag(data: bytes, o: int, tag: int, size: int) -> UnknownTag:
     """Read an unknown tagged field, keeping its bytes."""
     if not 0 <= size <= len(data) - o:
         raise Refused
-    return UnknownTag(tag, data[o : o + size])
+    return UnknownTag(tag, bytes(data[o : o + size]))
 
 
 def unknown_tags(data: bytes, o: int, d: int, count: int) -> tuple[tuple[UnknownTag, ...], int]:
@@ -244,10 +245,10 @@ def sequence(value: object) -> Sequence[Any]:
     raise Refused
 
 
-def blob(value: object) -> bytes:
-    """Convert ``bytes`` of any class, a ``bytearray`` or a ``memoryview`` to bytes, and reject everything else."""
+def blob(value: object) -> memoryview:
+    """Return a flat view of ``bytes`` of any class, a ``bytearray`` or a ``memoryview``, and reject everything else."""
     if isinstance(value, bytes | bytearray | memoryview):
-        return bytes(value)
+        return view_bytes(value)
     raise Refused
 
 
@@ -303,9 +304,11 @@ class Shape:
         """
         matching = min(left, _WINDOW)
         size = self.size
+        # A view of the caller's buffer is slow to slice in steps.
+        window = bytes(data[o : o + matching * size])
         for position, expected_runs in self.marks:
             # This mark's byte of every item.
-            column = data[o + position : o + matching * size : size]
+            column = window[position : matching * size : size]
             if column != expected_runs[matching]:
                 expected_byte = expected_runs[1]
                 matching = len(column) - len(column.lstrip(expected_byte))

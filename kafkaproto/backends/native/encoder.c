@@ -56,17 +56,19 @@ typedef struct {
 static int write_unknown(Output *out, Unknown *unknown, int64_t before, uint32_t *count) {
     for (; unknown->next < unknown->items.count; unknown->next++, ++*count) {
         PyObject *one = item(&unknown->items, unknown->next);
-        if (Py_TYPE(one) != out->state->unknown_tag) return 0;
+        if (!is_unknown_tag(out->state, one)) return 0;
         PyObject *number = PyTuple_GetItem(one, 0), *data = PyTuple_GetItem(one, 1);
-        if (!PyLong_CheckExact(number) || !PyBytes_CheckExact(data)) return 0;
         int overflow;
         long long tag = PyLong_AsLongLongAndOverflow(number, &overflow);
         if (overflow || tag <= unknown->previous || tag > MAX_TAG) return 0;
         if (tag >= before) return tag > before;
         unknown->previous = tag;
-        if (!room(out, 2 * MAX_VARINT_BYTES)) return 0;
-        out->p = put_varint(put_varint(out->p, (uint64_t)tag), (uint64_t)PyBytes_Size(data));
-        if (PyBytes_Size(data) > INT32_MAX || !write_bytes(out, PyBytes_AsString(data), PyBytes_Size(data))) return 0;
+        Py_buffer view;
+        if (!room(out, 2 * MAX_VARINT_BYTES) || PyObject_GetBuffer(data, &view, PyBUF_SIMPLE) < 0) return 0;
+        out->p = put_varint(put_varint(out->p, (uint64_t)tag), (uint32_t)view.len);
+        int written = view.len <= INT32_MAX && write_bytes(out, view.buf, view.len);
+        PyBuffer_Release(&view);
+        if (!written) return 0;
     }
     return 1;
 }

@@ -50,11 +50,13 @@ static PyObject *uuid_from_json(const State *state, PyObject *value) {
 }
 
 static PyObject *blob_to_json(PyObject *value) {
-    if (!PyBytes_CheckExact(value)) return NULL;
-    Py_ssize_t size = (PyBytes_Size(value) + 2) / 3 * 4;
+    Py_buffer view;
+    if (!is_blob(value) || PyObject_GetBuffer(value, &view, PyBUF_SIMPLE) < 0) return NULL;
+    Py_ssize_t size = (view.len + 2) / 3 * 4;
     char *text = PyMem_Malloc((size_t)size);
+    if (text) encode_base64(text, view.buf, view.len, STANDARD);
+    PyBuffer_Release(&view);
     if (!text) return PyErr_NoMemory();
-    encode_base64(text, (const uint8_t *)PyBytes_AsString(value), PyBytes_Size(value), STANDARD);
     PyObject *made = PyUnicode_FromStringAndSize(text, size);
     PyMem_Free(text);
     return made;
@@ -112,8 +114,18 @@ static int add_field(const State *state, PyObject *form, const Field *field, PyO
     return added;
 }
 
+/* The form omits unknown tagged fields.  They are an error only if they are malformed, or the version has no tags. */
+static int may_omit(const State *state, const Struct *s, PyObject *unknown) {
+    Items items;
+    if (unknown == state->no_items) return 1;
+    if (!unknown || !items_of(unknown, &items) || (items.count && !s->flexible)) return 0;
+    for (Py_ssize_t i = 0; i < items.count; i++)
+        if (!is_unknown_tag(state, item(&items, i))) return 0;
+    return 1;
+}
+
 PyObject *struct_to_json(const State *state, const Struct *s, PyObject *object) {
-    if (Py_TYPE(object) != s->type || !s->unknown_at || SLOT(object, s->unknown_at) != state->no_items) return NULL;
+    if (Py_TYPE(object) != s->type || !s->unknown_at || !may_omit(state, s, SLOT(object, s->unknown_at))) return NULL;
     for (Py_ssize_t i = 0; i < s->absent.count; i++) {
         const Field *field = &s->absent.items[i];
         if (!field->ignorable && is_blank(state, field, SLOT(object, field->at)) != 1) return NULL;

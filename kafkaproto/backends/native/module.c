@@ -1,4 +1,5 @@
 /* The Python module: Program, which decodes and encodes one message version, and the types of the other files. */
+#include "buffers.h"
 #include "wire.h"
 
 PyObject *reject(const State *state) {
@@ -68,25 +69,20 @@ static PyObject *read_whole(Input *in, const Struct *s) {
     return made ? made : reject(in->state);
 }
 
-static int start_reading(Input *in, const Program *self, PyObject *data, Py_ssize_t offset) {
-    if (!PyBytes_CheckExact(data)) {
-        PyErr_Format(PyExc_TypeError, "%R, where bytes belong", (PyObject *)Py_TYPE(data));
-        return 0;
-    }
-    const uint8_t *start = (const uint8_t *)PyBytes_AsString(data);
-    *in = (Input){self->state, start + offset, start + PyBytes_Size(data)};
-    return offset >= 0 && in->p <= in->end;
-}
-
 static PyObject *Program_decode(PyObject *object, PyObject *const *args, Py_ssize_t count) {
     const Program *self = (Program *)object;
     if (count != 2) return PyErr_SetString(PyExc_TypeError, "decode needs data and an offset"), NULL;
     Py_ssize_t offset = PyLong_AsSsize_t(args[1]);
-    Input in;
-    if (!start_reading(&in, self, args[0], offset)) return reject(self->state);
+    Py_buffer view;
+    if (offset < 0 || !borrow_bytes(args[0], &view)) return reject(self->state);
+    if (offset > view.len) return PyBuffer_Release(&view), reject(self->state);
+    const uint8_t *start = view.buf;
+    Input in = {self->state, start + offset, start + view.len};
     PyObject *made = read_whole(&in, self->root);
+    Py_ssize_t after = in.p - start;
+    PyBuffer_Release(&view);
     if (!made) return NULL;
-    PyObject *end = PyLong_FromSsize_t(in.p - (const uint8_t *)PyBytes_AsString(args[0])), *pair = PyTuple_New(2);
+    PyObject *end = PyLong_FromSsize_t(after), *pair = PyTuple_New(2);
     if (!end || !pair) {
         Py_DECREF(made), Py_XDECREF(end), Py_XDECREF(pair);
         return NULL;
@@ -95,13 +91,20 @@ static PyObject *Program_decode(PyObject *object, PyObject *const *args, Py_ssiz
     return pair;
 }
 
-PyObject *decode_frame(PyObject *object, PyObject *frame) {
+PyObject *read_frame(PyObject *object, const Py_buffer *frame) {
     const Program *self = (Program *)object;
-    Input in;
-    if (!start_reading(&in, self, frame, 0) || left(&in) < 4 || (int32_t)get32(in.p) != left(&in) - 4)
-        return reject(self->state);
-    in.p += 4;
+    const uint8_t *start = frame->buf;
+    if (frame->len < 4 || (int32_t)get32(start) != frame->len - 4) return reject(self->state);
+    Input in = {self->state, start + 4, start + frame->len};
     return read_whole(&in, self->root);
+}
+
+PyObject *decode_frame(PyObject *object, PyObject *frame) {
+    Py_buffer view;
+    if (!borrow_bytes(frame, &view)) return NULL;
+    PyObject *made = read_frame(object, &view);
+    PyBuffer_Release(&view);
+    return made;
 }
 
 static PyObject *Program_encode(PyObject *object, PyObject *message) {

@@ -155,8 +155,9 @@ void free_object(PyObject *object);
 /* module.c: the layout of a Program, or NULL if the object is none. */
 const Struct *struct_of(const State *state, PyObject *program);
 
-/* module.c: the method of a Program that reads a whole frame. */
+/* module.c: the method of a Program that reads a whole frame, and the same for a frame whose bytes are borrowed. */
 PyObject *decode_frame(PyObject *program, PyObject *frame);
+PyObject *read_frame(PyObject *program, const Py_buffer *frame);
 
 /* json_text.c and batches.c: the functions of the module. */
 PyObject *plain_json(PyObject *module, PyObject *value);

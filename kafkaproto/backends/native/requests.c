@@ -1,5 +1,5 @@
 /* Requests of any kind.  For a short one, finding its reader takes Python as long as reading it. */
-#include "native.h"
+#include "buffers.h"
 
 typedef struct {
     PyObject_HEAD
@@ -35,17 +35,18 @@ static PyObject *Requests_decode(PyObject *object, PyObject *const *args, Py_ssi
     Py_ssize_t named = keywords ? PyTuple_Size(keywords) : 0;
     if (count + named != 1 || (named && PyUnicode_CompareWithASCIIString(PyTuple_GetItem(keywords, 0), "frame")))
         return PyErr_Format(PyExc_TypeError, "decode_request() takes exactly one argument, 'frame'");
-    PyObject *frame = args[0];
-    if (self->readers && PyBytes_CheckExact(frame) && PyBytes_Size(frame) >= 8) {
-        PyObject *kind = PyBytes_FromStringAndSize(PyBytes_AsString(frame) + 4, 4);
+    PyObject *frame = args[0], *made = NULL;
+    Py_buffer view;
+    if (!borrow_bytes(frame, &view)) return NULL;
+    if (self->readers && view.len >= 8) {
+        PyObject *kind = PyBytes_FromStringAndSize((const char *)view.buf + 4, 4);
         PyObject *reader = kind ? PyDict_GetItemWithError(self->readers, kind) : NULL;
         Py_XDECREF(kind);
-        if (reader && PyCFunction_GetFunction(reader) == decode_frame) {
-            PyObject *made = decode_frame(PyCFunction_GetSelf(reader), frame);
-            if (made) return made;
-        }
-        PyErr_Clear();
+        if (reader && PyCFunction_GetFunction(reader) == decode_frame) made = read_frame(PyCFunction_GetSelf(reader), &view);
     }
+    PyBuffer_Release(&view);
+    if (made) return made;
+    PyErr_Clear();
     return PyObject_CallFunctionObjArgs(self->otherwise, frame, NULL);
 }
 

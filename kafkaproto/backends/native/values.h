@@ -135,17 +135,23 @@ static inline int write_text(Output *out, int compact, PyObject *value) {
     return data && size <= MAX_TEXT && write_length(out, compact, 2, size) && write_bytes(out, data, size);
 }
 
+/* Whether a value is of a type that a bytes field accepts, and whose buffer runs no Python code. */
+static inline int is_blob(PyObject *value) {
+    return PyBytes_CheckExact(value) || PyByteArray_CheckExact(value) || Py_TYPE(value) == &PyMemoryView_Type;
+}
+
 static inline int write_blob(Output *out, int compact, PyObject *value) {
-    if (PyBytes_CheckExact(value)) {
-        Py_ssize_t size = PyBytes_Size(value);
-        return write_length(out, compact, 4, size) && write_bytes(out, PyBytes_AsString(value), size);
-    }
-    if (!PyByteArray_CheckExact(value) && Py_TYPE(value) != &PyMemoryView_Type) return 0;
     Py_buffer view;
-    if (PyObject_GetBuffer(value, &view, PyBUF_SIMPLE) < 0) return 0;
+    if (!is_blob(value) || PyObject_GetBuffer(value, &view, PyBUF_SIMPLE) < 0) return 0;
     int written = write_length(out, compact, 4, view.len) && write_bytes(out, view.buf, view.len);
     PyBuffer_Release(&view);
     return written;
+}
+
+/* Whether a value is an UnknownTag with a number and bytes. */
+static inline int is_unknown_tag(const State *state, PyObject *value) {
+    return Py_TYPE(value) == state->unknown_tag && PyTuple_Size(value) == 2 &&
+           PyLong_CheckExact(PyTuple_GetItem(value, 0)) && is_blob(PyTuple_GetItem(value, 1));
 }
 
 #endif

@@ -8,13 +8,18 @@ from __future__ import annotations
 
 import io
 from collections.abc import Mapping
+from typing import TYPE_CHECKING
 
 from kafkaproto.backends.reference.objects import Writer, to_object
-from kafkaproto.backends.reference.primitives import Fault, Input, attribute_path
+from kafkaproto.backends.reference.primitives import Fault, Input, ViewInput, attribute_path
 from kafkaproto.backends.reference.tree import construct_of
+from kafkaproto.common.buffers import view_bytes
 from kafkaproto.errors import DecodeError, EncodeError
 from kafkaproto.layout.nodes import Layout
 from kafkaproto.messages.base import Message, Struct
+
+if TYPE_CHECKING:
+    from typing_extensions import Buffer
 
 
 class ReferenceCodec:
@@ -26,9 +31,14 @@ class ReferenceCodec:
         self._classes: Mapping[str, type[Struct]] = {**message.STRUCTS, message.__name__: message}
         self._writer = Writer(layout, self._classes)
 
-    def decode(self, data: bytes, offset: int = 0) -> tuple[Message, int]:
+    def decode(self, data: Buffer, offset: int = 0) -> tuple[Message, int]:
         """Return the message that begins at ``offset``, and the offset after it. Raises ``DecodeError``."""
-        stream = Input(data, offset)
+        if type(data) is bytes:
+            return self._parse(Input(data, offset))
+        with view_bytes(data) as view:
+            return self._parse(ViewInput(view, offset))
+
+    def _parse(self, stream: Input) -> tuple[Message, int]:
         try:
             container = self.tree.parse_stream(stream)
         except Fault as error:

@@ -85,6 +85,22 @@ class Input(io.BytesIO):
         """Observe that the value at ``start`` is unusual, but accepted because Kafka accepts it."""
 
 
+class ViewInput(Input):
+    """An input that reads a flat view in place, whereas ``BytesIO`` would first copy all of it."""
+
+    def __init__(self, view: memoryview, offset: int) -> None:
+        super().__init__(b"", offset)
+        self.size = len(view)
+        self._view = view
+
+    def read(self, size: int | None = -1, /) -> bytes:
+        start = self.tell()
+        end = self.size if size is None or size < 0 else start + size
+        data = self._view[start:end].tobytes()
+        self.seek(start + len(data))
+        return data
+
+
 def signed32(value: int) -> int:
     """Return the lowest 32 bits as a signed int, which is how Kafka keeps an unsigned varint."""
     value &= 0xFFFF_FFFF

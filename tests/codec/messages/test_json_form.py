@@ -15,12 +15,14 @@ import pytest
 import kafkaproto
 from kafkaproto import EncodeError, JsonFormError, Message, UnknownTag
 from kafkaproto.common.uuids import uuid_from_text, uuid_to_text
+from kafkaproto.message_codec import codec_of
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
     ApiVersionsResponse,
     ControllerRegistrationRequest,
     CreateTopicsRequest,
     DescribeClientQuotasResponse,
+    FetchResponse,
     FetchSnapshotResponse,
     KRaftVersionRecord,
     MetadataRequest,
@@ -29,6 +31,7 @@ from kafkaproto.messages import (
     UnregisterControllerResponse,
 )
 from kafkaproto.messages.describe_client_quotas_response import EntryData, ValueData
+from kafkaproto.messages.fetch_response import FetchableTopicResponse, PartitionData
 from kafkaproto.messages.fetch_snapshot_response import PartitionSnapshot, TopicSnapshot
 
 SAMPLE_UUID = uuid.UUID(bytes=bytes(range(16)))
@@ -349,3 +352,33 @@ def test_message_that_cannot_be_encoded_has_no_json_form(
     assert reason in caught.value.reason
     with pytest.raises(EncodeError):
         kafkaproto.encode(message, version)
+
+
+def build_tagged_response(tags, records=b"records"):
+    partition = PartitionData(records=records, unknown_tagged_fields=tags)
+    return FetchResponse(responses=[FetchableTopicResponse(partitions=[partition])])
+
+
+@pytest.mark.sanitized
+@pytest.mark.parametrize("sequence_type", [tuple, list])
+@pytest.mark.parametrize("buffer_type", [bytes, bytearray, memoryview])
+def test_fast_converter_omits_unknown_tags_and_takes_buffers(sequence_type, buffer_type):
+    message = build_tagged_response(sequence_type([UnknownTag(99, buffer_type(b"x"))]), buffer_type(b"records"))
+    form = codec_of(FetchResponse.schema(), 12).to_json(message)
+    assert form == kafkaproto.to_json(build_tagged_response(()), 12)
+
+
+@pytest.mark.sanitized
+@pytest.mark.parametrize(
+    ("version", "tags", "reason"),
+    [
+        (11, [UnknownTag(99, b"")], "has no tag section"),
+        (12, [UnknownTag(99, "text")], "expected a tag and its bytes"),
+        (12, [UnknownTag("99", b"")], "expected a tag and its bytes"),
+        (12, [99], "expected a tag and its bytes"),
+        (12, 99, "expected a tag and its bytes"),
+    ],
+)
+def test_invalid_unknown_tags_are_rejected_although_the_form_omits_them(version, tags, reason):
+    with pytest.raises(kafkaproto.EncodeError, match=reason):
+        kafkaproto.to_json(build_tagged_response(tags), version)

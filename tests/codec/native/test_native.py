@@ -64,9 +64,9 @@ def test_limits_are_those_of_the_layout(
         read_in_c(name, version, build_data(limit + 1))
 
 
-@pytest.mark.parametrize("value", [bytearray(4), "text", None])
-def test_only_bytes_are_read(value) -> None:
-    with pytest.raises(TypeError, match="where bytes belong"):
+@pytest.mark.parametrize("value", ["text", None, 4])
+def test_only_buffers_are_read(value) -> None:
+    with pytest.raises(TypeError, match="bytes-like object is required"):
         read_in_c("MetadataRequest", version=0, data=value)
 
 
@@ -90,7 +90,7 @@ def codec() -> SchemaSet:
 
 @pytest.mark.parametrize("buffer_type", [bytes, bytearray, memoryview])
 def test_first_and_later_requests_are_decoded_from_any_buffer(codec: SchemaSet, buffer_type: type) -> None:
-    """The C codec leaves the first request of an API, and types other than bytes, to the Python codec."""
+    """The C codec leaves the first request of an API to the Python codec."""
     first = codec.decode_request(FRAME)
     later = codec.decode_request(buffer_type(FRAME))
     assert first.body == later.body == BODY
