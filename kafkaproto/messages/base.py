@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from operator import attrgetter
+from functools import cache
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 from uuid import UUID
@@ -40,20 +40,10 @@ class Struct:
 
     unknown_tagged_fields: Sequence[UnknownTag]
 
-    _get_values: ClassVar[Callable[[Any], Any]]
-
     def __init_subclass__(cls) -> None:
-        # This gets all fields in one call in C, since tests of messages spend most of their time on equality.
-        cls._get_values = attrgetter("__class__", *cls.FIELDS)
-
-    def __eq__(self, other: object) -> bool:
-        if not isinstance(other, Struct) or other.__class__ is not self.__class__:
-            return NotImplemented
-        # The getter is not a method, so it is read from the class and passed the object.
-        get_values = type(self)._get_values
-        if get_values(self) != get_values(other):
-            return False
-        return _have_equal_tags(self.unknown_tagged_fields, other.unknown_tagged_fields)
+        # A subclass without fields of its own inherits the comparison, which may be a program's own.
+        if "FIELDS" in vars(cls) and "__eq__" not in vars(cls):
+            _compile_equality_on_first_use(cls)
 
     __hash__ = None  # type: ignore[assignment]
 
@@ -62,26 +52,51 @@ class Struct:
 
         Long byte strings show only their length, and secrets are ``[hidden]``.
         """
-        # This is imported late, because only programs that print messages need it.
-        from kafkaproto.schema.secrets import HIDDEN, hides_alone, may_be_in
-
-        def get_sibling(name: str) -> object:
-            return getattr(self, name, None)
-
-        struct_name = type(self).__name__
-        defaults = type(self).__init__.__kwdefaults__ or {}
+        struct_class = type(self)
         arguments = []
-        for name in (*self.FIELDS, "unknown_tagged_fields"):
+        for name, default, is_secret in _list_shown_fields(struct_class):
             value = getattr(self, name)
-            if _is_default(value, defaults.get(name, UNSET)):
+            if value is default or (type(value) is type(default) and value == default):
                 continue
-            if name == "unknown_tagged_fields":
-                is_secret = may_be_in(struct_name)
+            if is_secret is not None and value is not None and is_secret(self):
+                text = _get_hidden_text()
+            elif isinstance(value, bytes) and len(value) > _MAX_REPR_BYTES:
+                text = f"<{len(value)} bytes>"
             else:
-                is_secret = hides_alone(struct_name, name, get_sibling)
-            text = HIDDEN if is_secret and value is not None else _format_value(value)
+                text = repr(value)
+            # The repr of a struct has no arguments if each of its fields has its default.
+            if default is UNSET and (text == "[]" or (isinstance(value, Struct) and text.endswith("()"))):
+                continue
             arguments.append(f"{name}={text}")
-        return f"{struct_name}({', '.join(arguments)})"
+        return f"{struct_class.__name__}({', '.join(arguments)})"
+
+
+_EQUALITY_SOURCE = """
+def __eq__(self, other):
+    if other.__class__ is not self.__class__:
+        return NotImplemented
+{comparisons}
+    tags = self.unknown_tagged_fields
+    return tags is other.unknown_tagged_fields or have_equal_tags(tags, other.unknown_tagged_fields)
+"""
+_FIELD_COMPARISON = "    if self.{0} is not other.{0} and not self.{0} == other.{0}: return False"
+"""Compares one field as a list compares its items, so a NaN is equal to itself."""
+
+
+def _compile_equality_on_first_use(struct_class: type[Struct]) -> None:
+    """Give the class an ``__eq__`` that names each field, which is several times as fast as a loop over the fields.
+
+    Most classes are never compared, and compiling their methods would slow each import.
+    """
+
+    def compile_and_compare(self: Struct, other: object) -> object:
+        source = _EQUALITY_SOURCE.format(comparisons="\n".join(map(_FIELD_COMPARISON.format, struct_class.FIELDS)))
+        namespace: dict[str, Any] = {"have_equal_tags": _have_equal_tags}
+        exec(compile(source, f"<equality of {struct_class.__name__}>", "exec"), namespace)
+        struct_class.__eq__ = namespace["__eq__"]  # type: ignore[method-assign]
+        return namespace["__eq__"](self, other)
+
+    struct_class.__eq__ = compile_and_compare  # type: ignore[method-assign, assignment]
 
 
 def _have_equal_tags(tags: object, other_tags: object) -> bool:
@@ -91,19 +106,37 @@ def _have_equal_tags(tags: object, other_tags: object) -> bool:
     return isinstance(tags, list | tuple) and isinstance(other_tags, list | tuple) and list(tags) == list(other_tags)
 
 
-def _is_default(value: object, default: object) -> bool:
-    if default is not UNSET:
-        return type(value) is type(default) and value == default
-    if isinstance(value, Struct):
-        # A repr omits every field that has its default.
-        return repr(value) == f"{type(value).__name__}()"
-    return value == []
+# A struct without fields inherits this comparison.
+_compile_equality_on_first_use(Struct)
+
+_ShownField = tuple[str, object, Callable[[Struct], bool] | None]
+"""A field's name, its default, and for a field that may be a secret, the function that says whether it is one."""
 
 
-def _format_value(value: object) -> str:
-    if isinstance(value, bytes) and len(value) > _MAX_REPR_BYTES:
-        return f"<{len(value)} bytes>"
-    return repr(value)
+@cache
+def _list_shown_fields(struct_class: type[Struct]) -> list[_ShownField]:
+    """Return what ``repr`` needs to know about each field of a class, including ``unknown_tagged_fields``."""
+    # This is imported late, because only programs that print messages need it.
+    from kafkaproto.schema.secrets import hides_alone, may_be_in, may_hide_alone
+
+    struct_name = struct_class.__name__
+
+    def find_secret_check(name: str) -> Callable[[Struct], bool] | None:
+        if name == "unknown_tagged_fields":
+            return lambda _: may_be_in(struct_name)
+        if may_hide_alone(struct_name, name):
+            return lambda struct: hides_alone(struct_name, name, lambda sibling: getattr(struct, sibling, None))
+        return None
+
+    defaults = struct_class.__init__.__kwdefaults__ or {}
+    names = (*struct_class.FIELDS, "unknown_tagged_fields")
+    return [(name, defaults.get(name, UNSET), find_secret_check(name)) for name in names]
+
+
+def _get_hidden_text() -> str:
+    from kafkaproto.schema.secrets import HIDDEN
+
+    return HIDDEN
 
 
 class Message(Struct):

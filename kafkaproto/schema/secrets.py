@@ -178,6 +178,11 @@ def hides_alone(struct: str, field: str, find: Callable[[str], object]) -> bool:
     return secret is not None and secret.hides(find)
 
 
+def may_hide_alone(struct: str, field: str) -> bool:
+    """Return whether `hides_alone` is true of this field for any values."""
+    return (struct, field) in _BY_STRUCT_AND_FIELD
+
+
 def may_hold_secrets(message: str) -> bool:
     """Return whether the message's undecodable bytes, after an error or in unknown tagged fields, may hold a secret.
 

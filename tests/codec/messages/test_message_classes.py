@@ -88,6 +88,26 @@ def test_equality_compares_class_fields_and_unknown_tags() -> None:
     assert MetadataRequest(topics=None) != MetadataRequest(topics=[])
 
 
+def test_every_struct_equals_its_like_and_differs_in_each_field() -> None:
+    schemas = SchemaSet.bundled()
+    for message_class in map(schemas.message, schemas.names):
+        for struct_class in (message_class, *message_class.STRUCTS.values()):
+            assert struct_class() == struct_class()
+            for name in (*struct_class.FIELDS, "unknown_tagged_fields"):
+                assert struct_class() != struct_class(**{name: object()})
+
+
+def test_subclass_keeps_its_own_equality_that_calls_the_inherited_one() -> None:
+    class IgnoringZero(SchemaSet.bundled().message("UnregisterBrokerRequest")):
+        __hash__ = None
+
+        def __eq__(self, other):
+            return other.broker_id == 0 or super().__eq__(other)
+
+    assert IgnoringZero(broker_id=1) != IgnoringZero(broker_id=2)
+    assert IgnoringZero(broker_id=1) == IgnoringZero(broker_id=0)
+
+
 def test_messages_are_not_hashable() -> None:
     with pytest.raises(TypeError):
         hash(UnregisterControllerRequest())
