@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 H = TypeVar("H")
 
 Read = Callable[["Buffer", int], tuple[Message, int]]
-"""Takes a buffer and an offset, and returns the message there and the offset after it, or raises one of ``REFUSALS``."""
+"""Takes a buffer and an offset. Returns the message there and the offset after it, or raises one of ``REFUSALS``."""
 
 Write = Callable[[Message], bytes]
 

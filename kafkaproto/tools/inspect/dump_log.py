@@ -225,7 +225,7 @@ class _BatchFileDumper:
                 if compression_error:
                     self._report_damage(position, compression_error)
 
-            # The fast path renders a whole batch of ordinary metadata records, and returns nothing for any other batch.
+            # The fast path renders a whole batch of ordinary records, and returns nothing for any other batch.
             if payloads := self._renderer.render_plain_payloads(batch):
                 self._output.print_plain_records(payloads)
             elif self._shows_contents or self._options.deep_iteration:

@@ -13,10 +13,9 @@ from typing import Protocol
 
 from kafkaproto.records.batch import COMPRESSION_MASK, LOG_APPEND_TIME, MAGIC, RecordBatch
 from kafkaproto.records.compression import Compression
-from kafkaproto.records.record import Record
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
-from kafkaproto.tools.inspect.dump_records import RenderedRecord
+from kafkaproto.tools.inspect.dump_records import TOMBSTONE, PlainRecord, RenderedRecord
 from kafkaproto.tools.runner import visible
 
 Entry = Mapping[str, int | None]
@@ -42,10 +41,10 @@ class Output(Protocol):
     def print_record(self, batch: RecordBatch, shown: RenderedRecord) -> None:
         """Print one rendered record of the batch."""
 
-    def print_plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
-        """Print metadata records with their JSON payloads, as ``Renderer.render_plain_payloads`` returns them.
+    def print_plain_records(self, payloads: Sequence[PlainRecord]) -> None:
+        """Print records with their JSON keys and payloads, as ``Renderer.render_plain_payloads`` returns them.
 
-        These records have no key, headers or sequence, and their payloads need no escaping.
+        These records have no headers or sequence, and their texts need no escaping.
         """
 
     def print_index_entry(self, entry: Entry) -> None:
@@ -150,15 +149,19 @@ class TextOutput:
         else:
             sys.stdout.write("\n")
 
-    def print_plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
-        if self._with_metadata:
-            lines = [
-                f"| offset: {record.offset} CreateTime: {record.timestamp} keySize: -1 "
-                f"valueSize: {len(record.value or b'')} sequence: -1 headerKeys: [] payload: {payload}\n"
-                for record, payload in payloads
-            ]
-        else:
-            lines = [f"| payload: {payload}\n" for _, payload in payloads]
+    def print_plain_records(self, payloads: Sequence[PlainRecord]) -> None:
+        lines = []
+        for record, key, payload in payloads:
+            content = f"payload: {payload}" if key is None else f"key: {key} payload: {payload or TOMBSTONE}"
+            if self._with_metadata:
+                key_size = -1 if record.key is None else len(record.key)
+                value_size = -1 if record.value is None else len(record.value)
+                lines.append(
+                    f"| offset: {record.offset} CreateTime: {record.timestamp} keySize: {key_size} "
+                    f"valueSize: {value_size} sequence: -1 headerKeys: [] {content}\n"
+                )
+            else:
+                lines.append(f"| {content}\n")
         sys.stdout.write("".join(lines))
 
     def print_index_entry(self, entry: Entry) -> None:
@@ -238,13 +241,16 @@ class JsonOutput:
             fields["error"] = shown.error
         self._print("record", fields)
 
-    def print_plain_records(self, payloads: Sequence[tuple[Record, str]]) -> None:
+    def print_plain_records(self, payloads: Sequence[PlainRecord]) -> None:
         # The payloads are JSON text already, so the lines are assembled without the encoder.
-        sys.stdout.writelines(
-            f'{{"record":{{"offset":{record.offset},"timestamp":{record.timestamp},"keySize":-1,'
-            f'"valueSize":{_get_size(record.value)},"sequence":-1,"headerKeys":[],"payload":{payload}}}}}\n'
-            for record, payload in payloads
-        )
+        lines = []
+        for record, key, payload in payloads:
+            data = payload if key is None else f'{{"key":{key},"value":{payload or "null"}}}'
+            lines.append(
+                f'{{"record":{{"offset":{record.offset},"timestamp":{record.timestamp},"keySize":{_get_size(record.key)},'
+                f'"valueSize":{_get_size(record.value)},"sequence":-1,"headerKeys":[],"payload":{data}}}}}\n'
+            )
+        sys.stdout.write("".join(lines))
 
     def print_index_entry(self, entry: Entry) -> None:
         self._print("entry", dict(entry))

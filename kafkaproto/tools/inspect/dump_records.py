@@ -1,7 +1,7 @@
 """Renders a record's metadata and content in the format of Kafka's ``kafka-dump-log``.
 
-`Renderer.render` handles any record. Since a metadata log can have millions of records, there is also a fast path:
-`Renderer.render_plain_payloads` renders a whole batch, with the codecs that `render` has cached so far.
+`Renderer.render` handles any record. Since a log can have millions of records, there is also a fast path:
+`Renderer.render_plain_payloads` renders a whole batch of ordinary metadata or coordinator records.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import cached_property, partial
+from typing import TYPE_CHECKING
 
 from kafkaproto.backends.native import backend
 from kafkaproto.codec import Read
@@ -35,6 +36,9 @@ from kafkaproto.schema.names import snake_case
 from kafkaproto.schema.secrets import may_hold_secrets
 from kafkaproto.sets import SchemaSet
 from kafkaproto.tools.inspect.unknown_tags import count_unknown_tags
+
+if TYPE_CHECKING:
+    from kafkaproto.tools.inspect.dump_coordinators import CoordinatorRecord
 
 _CONTROL_NAMES = {
     # Kafka's tool prints a colon after this name only.
@@ -72,6 +76,15 @@ The items are its reader, its JSON converter, the start of its payload, and whet
 tuple because it is unpacked once per record.
 """
 
+PlainRecord = tuple[Record, str | None, str | None]
+"""A record, and its key and its payload as JSON in printable ASCII.
+
+A metadata record has no key, and a coordinator's tombstone has no payload.
+"""
+
+TOMBSTONE = "<DELETE>"
+"""The text that Kafka's tool prints as the payload of a coordinator's tombstone."""
+
 
 @dataclass(slots=True)
 class RenderedRecord:
@@ -106,7 +119,12 @@ class Renderer:
 
     def __init__(self, codec: SchemaSet | None, *, show_secrets: bool = False, topic: str | None = None) -> None:
         self._schemas = codec
-        self._topic = topic
+        self._decode_coordinator_record = None
+        if codec is not None and topic is not None:
+            # That module is slow to import, and most dumps don't need it.
+            from kafkaproto.tools.inspect.dump_coordinators import CoordinatorDecoder
+
+            self._decode_coordinator_record = CoordinatorDecoder(codec, topic, self._hide_and_count_omissions).decode
         self._show_secrets = show_secrets
         self._fast_path_by_prefix: dict[bytes, _FastPathEntry] = {}
         self.hidden = 0
@@ -130,9 +148,9 @@ class Renderer:
             return self._render_control(record, sequence)
         if not contents:
             return RenderedRecord(record, sequence)
+        if self._decode_coordinator_record is not None:
+            return self._render_coordinator(self._decode_coordinator_record, record, sequence)
         if self._schemas is not None:
-            if self._topic is not None:
-                return self._render_coordinator(self._schemas, self._topic, record, sequence)
             return self._render_metadata(self._schemas, record, sequence)
 
         key = _decode_text(record.key)
@@ -193,58 +211,77 @@ class Renderer:
         marker = decommission_marker(message)
         return RenderedRecord(record, sequence, payload=_encode_json(data), data=data, marker=marker)
 
-    def render_plain_payloads(self, batch: RecordBatch) -> list[tuple[Record, str]]:
-        """Render a metadata batch on the fast path, and return each record with its JSON payload in printable ASCII.
+    def render_plain_payloads(self, batch: RecordBatch) -> list[PlainRecord]:
+        """Render a batch of metadata or coordinator records on the fast path.
 
         The list is empty if the caller must use `render` instead: for a batch or record that is not ordinary (see
-        below), an invalid record, or a record type that `render` has not cached.
+        below), an invalid record, text that needs escaping, or a type of metadata record that `render` has not cached.
         """
-        fast_path = self._fast_path_by_prefix
-        if not fast_path:
+        decode = self._decode_coordinator_record
+        if decode is None and not self._fast_path_by_prefix:
             return []
         # An ordinary batch has no attribute such as compression, no producer, and the current format.
         is_ordinary_batch = not batch.attributes and batch.base_sequence < 0 and batch.magic == MAGIC
         if not is_ordinary_batch:
             return []
 
-        payloads = []
-        hidden_before = self.hidden
-        unknown_tags = 0
+        counts_before = self.hidden, self.unknown_tags, self.trailing_bytes
         try:
-            for record in batch.records():
-                value = record.value or b""
-                read, to_json, payload_start, may_have_secrets = fast_path[value[:_PREFIX_BYTES]]
-                message, end = read(value, _PREFIX_BYTES)
-                form = to_json(message)
-                if may_have_secrets:
-                    self._hide_secrets(message, form)
-                # Most records have neither unknown tags nor nested structs that could hold any, which saves the call.
-                if message.unknown_tagged_fields or message.STRUCTS:
-                    unknown_tags += count_unknown_tags(message)
-
-                text = plain_json(form)
-                if not text:
-                    break  # The payload needs escaping.
-                is_ordinary_record = end == len(value) and record.key is None and not record.headers
-                if not is_ordinary_record:
-                    break
-                payloads.append((record, f"{payload_start}{text}}}"))
-            else:
-                self.unknown_tags += unknown_tags
-                return payloads
+            records = batch.records()
+            rendered = (
+                self._render_plain_coordinator(decode, records) if decode else self._render_plain_metadata(records)
+            )
         except Exception:
             # An unknown prefix raises KeyError, and the compiled codecs may raise any error. `render` reports it.
-            pass
+            rendered = []
+        if not rendered:
+            # `render` will count the omissions of this batch again.
+            self.hidden, self.unknown_tags, self.trailing_bytes = counts_before
+        return rendered
 
-        # `render` will count the secrets of this batch again.
-        self.hidden = hidden_before
-        return []
+    def _render_plain_metadata(self, records: list[Record]) -> list[PlainRecord]:
+        fast_path = self._fast_path_by_prefix
+        rendered: list[PlainRecord] = []
+        for record in records:
+            value = record.value or b""
+            read, to_json, payload_start, may_have_secrets = fast_path[value[:_PREFIX_BYTES]]
+            message, end = read(value, _PREFIX_BYTES)
+            form = to_json(message)
+            if may_have_secrets:
+                self._hide_secrets(message, form)
+            # Most records have neither unknown tags nor nested structs that could hold any, which saves the call.
+            if message.unknown_tagged_fields or message.STRUCTS:
+                self.unknown_tags += count_unknown_tags(message)
 
-    def _render_coordinator(self, schemas: SchemaSet, topic: str, record: Record, sequence: int) -> RenderedRecord:
-        from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
+            text = plain_json(form)
+            is_ordinary_record = end == len(value) and record.key is None and not record.headers
+            if not text or not is_ordinary_record:
+                return []
+            rendered.append((record, None, f"{payload_start}{text}}}"))
+        return rendered
 
+    def _render_plain_coordinator(
+        self, decode: Callable[[Record], CoordinatorRecord | None], records: list[Record]
+    ) -> list[PlainRecord]:
+        rendered: list[PlainRecord] = []
+        for record in records:
+            decoded = decode(record)
+            if decoded is None or record.headers:
+                return []
+            key, value, trailing_bytes = decoded
+            self.trailing_bytes += trailing_bytes
+            key_text = plain_json(key)
+            payload = None if value is None else plain_json(value)
+            if not key_text or payload == "":
+                return []
+            rendered.append((record, key_text, payload))
+        return rendered
+
+    def _render_coordinator(
+        self, decode: Callable[[Record], CoordinatorRecord | None], record: Record, sequence: int
+    ) -> RenderedRecord:
         try:
-            decoded = decode_coordinator_record(schemas, topic, record, hide=self._hide_and_count_omissions)
+            decoded = decode(record)
         except KafkaProtoError as error:
             text = f"Error at offset {record.offset}, skipping. {error}"
             return RenderedRecord(record, sequence, key=text, error=str(error))
@@ -254,10 +291,11 @@ class Renderer:
             text = f"Unknown record type {key_type} at offset {record.offset}, skipping."
             return RenderedRecord(record, sequence, key=text, data={"key": text, "value": None})
 
-        self.trailing_bytes += decoded.trailing_bytes
-        payload = "<DELETE>" if decoded.value is None else _encode_json(decoded.value)
-        data: JsonValue = {"key": decoded.key, "value": decoded.value}
-        return RenderedRecord(record, sequence, key=_encode_json(decoded.key), payload=payload, data=data)
+        key, value, trailing_bytes = decoded
+        self.trailing_bytes += trailing_bytes
+        key_text = plain_json(key) or _encode_json(key)
+        payload = TOMBSTONE if value is None else plain_json(value) or _encode_json(value)
+        return RenderedRecord(record, sequence, key=key_text, payload=payload, data={"key": key, "value": value})
 
     def _hide_and_count_omissions(self, message: Message, form: dict[str, JsonValue]) -> None:
         """Hide the secrets in the JSON form, and count them and the unknown tagged fields that the form lacks."""

@@ -26,7 +26,7 @@ from kafkaproto.schema.parse import parse_message
 from kafkaproto.security import jks
 from kafkaproto.security.jaas import parse_jaas_file
 from kafkaproto.tools.inspect.capture_text import capture_lines
-from kafkaproto.tools.inspect.dump_coordinators import decode_coordinator_record
+from kafkaproto.tools.inspect.dump_coordinators import CoordinatorDecoder
 from tests.codec.user_files.pastes import PASTES
 from tests.support.codec.random_messages import BUNDLED, ROUNDS, random_damage, random_message
 from tests.support.kraft.metadata_directories import write_cluster_directory
@@ -111,7 +111,7 @@ def test_damaged_coordinator_records_raise_only_decode_error():
 
     def read(data):
         record = Record(data[len(group_key) :], key=data[: len(group_key)])
-        decode_coordinator_record(BUNDLED, "__consumer_offsets", record, hide=lambda *_: None)
+        CoordinatorDecoder(BUNDLED, "__consumer_offsets", hide=lambda *_: None).decode(record)
 
     groups = [random_message(random.Random(number), "GroupMetadataValue", version=3) for number in range(5)]
     for group in groups:

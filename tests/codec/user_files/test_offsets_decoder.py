@@ -24,3 +24,12 @@ def test_offsets_decoder_shows_commits_and_tombstones(tmp_path, capsys):
         line_prefix + '{"version":"0","data":{"offset":5,"metadata":"","commitTimestamp":0}}',
         line_prefix + "<DELETE>",
     ]
+
+
+def test_each_record_is_decoded_in_the_version_of_its_own_prefix(tmp_path, capsys):
+    key = encode_coordinator_key(BUNDLED, OffsetCommitKey(group="g"))
+    values = [encode_versioned(BUNDLED, OffsetCommitValue(leader_epoch=7), version) for version in (3, 0, 3)]
+    records = [Record(value, key=key, offset=offset) for offset, value in enumerate(values)]
+    segment = save(tmp_path / SEGMENT_NAME, encode_batch(records))
+    lines = run(capsys, "dump-log", "--offsets-decoder", segment).splitlines()[-3:]
+    assert ['"leaderEpoch":7' in line for line in lines] == [True, False, True]
