@@ -21,9 +21,15 @@ _CODEC_CASES = {
     "c2": "Metadata response, some ISRs shrunk",
     "d": "BrokerRegistration request",
     "d2": "RegisterControllerRecord",
+    "f": "Fetch response, 10 batches of 1,000 records",
     "e": "Batch of 1,000 records",
 }
-_CODEC_BASELINES = ("kio", "kafka-python", "Java, warm")
+_CODEC_TABLES = (
+    # The operation, the table's title, and the baselines. Java encodes only objects that exist already.
+    ("decode", "Time to decode (µs)", ("kio", "kafka-python", "Java, warm")),
+    ("build and encode", "Time to build and encode (µs)", ("kio", "kafka-python")),
+    ("encode", "Time to encode (µs)", ("kio", "kafka-python", "Java, warm")),
+)
 _NETWORK_TABLES = (("confluent-kafka", "aiokafka"), ("Kafka's tool",), ("30 topics",))
 """The baselines of the client's calls, of the equivalents of Kafka's tools, and of ``kafka-upgrade``."""
 _NETWORK_LIMIT = "the limit"
@@ -61,15 +67,16 @@ def _select(rows: Sequence[_Row], **values: str) -> list[_Row]:
 
 
 def _render_codec_tables(rows: Sequence[_Row], versions: dict[str, str]) -> Iterator[str]:
-    libraries = [f"{name} {versions.get(name, '')}".strip() for name in _CODEC_BASELINES]
-    for operation in ("decode", "encode"):
+    """Yield a table for each operation that was measured, with a line for each of its messages."""
+    for operation, heading, baselines in _CODEC_TABLES:
+        libraries = [f"{name} {versions.get(name, '')}".strip() for name in baselines]
         lines = []
         for case, title in _CODEC_CASES.items():
-            measured = _select(rows, operation=operation, case=case)
-            times = {row["against"]: _format_number(row["yardstick"]) for row in measured}
-            baselines = [times.get(name, "") for name in _CODEC_BASELINES]
-            lines.append([title, _format_number(measured[0]["own"]), *baselines])
-        yield render_table([f"Time to {operation} (µs)", "This codec", *libraries], lines)
+            if measured := _select(rows, operation=operation, case=case):
+                times = {row["against"]: _format_number(row["yardstick"]) for row in measured}
+                lines.append([title, _format_number(measured[0]["own"]), *(times.get(name, "") for name in baselines)])
+        if lines:
+            yield render_table([heading, "This codec", *libraries], lines)
 
 
 def _render_comparisons(rows: Sequence[_Row]) -> str:

@@ -15,7 +15,7 @@ from matplotlib import pyplot
 
 DOCS = Path(__file__).resolve().parents[2] / "docs"
 
-OPERATIONS = ("decode", "encode")
+OPERATIONS = ("decode", "build and encode", "encode")
 OWN_LIBRARY = "kafkaproto"
 _REFERENCE_CODEC = "own reference path"
 """This project's own reference codec. Its rows are omitted, since the plot compares libraries."""
@@ -32,21 +32,26 @@ def main() -> None:
     rows = [row for row in all_rows if row["against"] != _REFERENCE_CODEC]
     # Text stays text, so the picture is small and searchable. The salt makes its ids reproducible.
     mpl.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": OWN_LIBRARY, "font.family": "sans-serif"})
-    figure, panels = pyplot.subplots(1, len(OPERATIONS), sharey=True, figsize=(11, 6), layout="constrained")
+    figure, panels = pyplot.subplots(1, len(OPERATIONS), sharey=True, figsize=(13, 7), layout="constrained")
+    times = {name: _collect_times(name, [row for row in rows if row["operation"] == name]) for name in OPERATIONS}
+    # Decoding has every library and message, so its order gives each the same colour and place in all panels.
+    libraries = list(times["decode"])
+    labels = list(times["decode"][OWN_LIBRARY])
     for panel, operation in zip(panels, OPERATIONS, strict=True):
-        _draw_panel(panel, operation, [row for row in rows if row["operation"] == operation])
+        _draw_panel(panel, operation, [(name, times[operation].get(name, {})) for name in libraries], labels)
     panels[0].invert_yaxis()
     figure.legend(*panels[0].get_legend_handles_labels(), loc="outside lower center", ncols=5)
     figure.savefig(DOCS / "pictures/codec-speed.svg", metadata={"Date": None})
 
 
-def _draw_panel(panel: pyplot.Axes, operation: str, rows: Sequence[Mapping[str, object]]) -> None:
-    times_by_library = _collect_times(operation, rows)
-    labels = list(times_by_library[OWN_LIBRARY])
-    bar_height = _GROUP_HEIGHT / len(times_by_library)
-    for library_index, (library, times) in enumerate(times_by_library.items()):
+def _draw_panel(
+    panel: pyplot.Axes, operation: str, bars: Sequence[tuple[str, Mapping[str, float]]], labels: Sequence[str]
+) -> None:
+    """Draw one operation. ``bars`` has each library with its times, by the ``labels`` of the messages."""
+    bar_height = _GROUP_HEIGHT / len(bars)
+    for library_index, (library, times) in enumerate(bars):
         positions = [labels.index(label) + library_index * bar_height for label in times]
-        panel.barh(positions, list(times.values()), bar_height, label=library)
+        panel.barh(positions, list(times.values()), bar_height, label=library, color=f"C{library_index}")
 
     panel.set(title=f"{operation}: µs of processor time", xscale="log")
     group_center = (_GROUP_HEIGHT - bar_height) / 2

@@ -2,6 +2,9 @@
 
 The baselines are other Python codecs ("peers"), Kafka's Java classes, and kafkaproto's own reference codec, a slow
 implementation on the construct library.
+
+The operation "encode" starts from objects that exist already, as in Java. "build and encode" starts from plain values,
+which is what a Python program pays for a new message.
 """
 
 from __future__ import annotations
@@ -10,14 +13,17 @@ from collections.abc import Iterator
 from functools import partial
 
 import kafkaproto
+from kafkaproto import Struct
 from kafkaproto.codec import Codec
 from kafkaproto.layout.resolve import resolve
 from kafkaproto.messages import RequestHeader
 from kafkaproto.records import decode_batch, encode_batch
 from tests.bench import java, peers
-from tests.bench.cases import BATCH, BATCH_LETTER, MESSAGES, SHRUNKEN, Case
+from tests.bench.building import compile_builder
+from tests.bench.cases import BATCH, BATCH_LETTER, FETCH, MESSAGES, SHRUNKEN, Case
 from tests.bench.peers import CodecCalls
 from tests.bench.rows import Row
+from tests.bench.targets import BUILD_AND_ENCODE
 from tests.bench.timing import time_calls
 
 OWN = "kafkaproto"
@@ -26,17 +32,17 @@ JAVA = "Java, warm"
 _REQUEST_HEADER_VERSION = 2
 
 _Times = dict[str, dict[str, float]]
-"""The µs per call, by operation ("decode" or "encode") and then by codec."""
+"""The µs per call, by operation and then by codec."""
 
 
 def measure_rows(rounds: int) -> Iterator[Row]:
-    """Yield a decode row and an encode row for each case and baseline."""
+    """Yield a row for each operation, case and baseline."""
     installed = peers.import_installed()
     missing = [peer for peer in peers.PEERS if peer not in installed]
     if missing:
         print(f"skipping codecs that are not installed: {', '.join(missing)}")
     java_times = java.measure()
-    for case in (*MESSAGES, SHRUNKEN):
+    for case in (*MESSAGES, SHRUNKEN, FETCH):
         calls_by_codec = {OWN: _build_own_calls(case), REFERENCE: _build_reference_calls(case)}
         for peer in installed:
             if calls := peers.build_message_calls(peer, case):
@@ -59,17 +65,24 @@ def _measure_batch(installed_peers: list[str], rounds: int) -> Iterator[Row]:
 
 
 def _build_own_calls(case: Case) -> CodecCalls:
+    build = compile_builder(case.message, _list_own_arguments)
+    assert build() == case.message
+    version = case.version
     if case.has_header:
         request = kafkaproto.decode_request(case.frame)
         encode = partial(kafkaproto.encode_request, correlation_id=request.correlation_id, client_id=request.client_id)
-        return CodecCalls(
-            decode=partial(kafkaproto.decode_request, case.frame),
-            encode=partial(encode, case.message, case.version),
-        )
-    return CodecCalls(
-        decode=partial(kafkaproto.decode, type(case.message), case.version, case.data),
-        encode=partial(kafkaproto.encode, case.message, case.version),
-    )
+        decode = partial(kafkaproto.decode_request, case.frame)
+    else:
+        encode = kafkaproto.encode
+        decode = partial(kafkaproto.decode, type(case.message), version, case.data)
+    return CodecCalls(decode, partial(encode, case.message, version), lambda: encode(build(), version))
+
+
+def _list_own_arguments(value: object) -> dict[str, object] | None:
+    if not isinstance(value, Struct):
+        return None
+    default = type(value)()
+    return {name: getattr(value, name) for name in value.FIELDS if getattr(value, name) != getattr(default, name)}
 
 
 def _build_reference_calls(case: Case) -> CodecCalls:
@@ -93,7 +106,9 @@ def _build_reference_calls(case: Case) -> CodecCalls:
 def _time_codecs(calls_by_codec: dict[str, CodecCalls], rounds: int) -> _Times:
     decoders = {codec: calls.decode for codec, calls in calls_by_codec.items()}
     encoders = {codec: calls.encode for codec, calls in calls_by_codec.items()}
-    return {"decode": time_calls(decoders, rounds), "encode": time_calls(encoders, rounds)}
+    builders = {codec: calls.build_and_encode for codec, calls in calls_by_codec.items() if calls.build_and_encode}
+    calls_by_operation = {"decode": decoders, "encode": encoders, BUILD_AND_ENCODE: builders}
+    return {operation: time_calls(calls, rounds) for operation, calls in calls_by_operation.items()}
 
 
 def _build_rows(times: _Times, *, letter: str, title: str) -> Iterator[Row]:

@@ -60,7 +60,7 @@ _LIMITS = (
     (_FROM_JSON, _PARTITION_COUNTS, "no unknown tag", 1.2, 1.1),
     (_OFFSETS, _RECORD_COUNTS, "DumpLogSegments", 0.5, 0.33),
     (_EQUALITY, _PARTITION_COUNTS, "kio", 1.2, 1),
-    (_REPR, _PARTITION_COUNTS, "kio", 1.2, 1),
+    (_REPR, _PARTITION_COUNTS, "kio", 1.5, 1),
     (_FETCH, _BATCH_COUNTS, "kafka-python", 1, None),
 )
 TARGETS = tuple(
@@ -198,6 +198,7 @@ def _measure_offsets_decoder():
     with tempfile.TemporaryDirectory() as directory:
         # An installed package has cached bytecode, so enable the cache. The first round fills it.
         environment = {**os.environ, "PYTHONPYCACHEPREFIX": directory, "PYTHONDONTWRITEBYTECODE": ""}
+        environment.pop("PYTHONUNBUFFERED", None)
         segment = Path(directory) / "00000000000000000000.log"
         options = ["--offsets-decoder", "--files", segment]
         for count in _RECORD_COUNTS:

@@ -1,4 +1,4 @@
-"""Adapts other Python codecs to the benchmark, as a decode call and an encode call for each case that they support.
+"""Adapts other Python codecs to the benchmark, as calls that decode and encode each case that they support.
 
 Peers are imported from ``.venv/bench-peers`` or the current environment.
 
@@ -9,6 +9,7 @@ Peers are imported from ``.venv/bench-peers`` or the current environment.
 
 from __future__ import annotations
 
+import dataclasses
 import importlib
 import importlib.metadata
 import io
@@ -22,6 +23,7 @@ from typing import NamedTuple
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.records import decode_batch
 from kafkaproto.schema.directories import bundled_directory
+from tests.bench.building import compile_builder
 from tests.bench.cases import BATCH, Case
 from tests.bench.timing import Call
 from tests.support.paths import ROOT
@@ -33,6 +35,7 @@ PEERS = {"kio": "kio.serial", "kafka-python": "kafka.protocol", "aiokafka": "aio
 _KIO_MODULES = {
     "ApiVersionsResponse": "kio.schema.api_versions.v4.response",
     "MetadataResponse": "kio.schema.metadata.v12.response",
+    "FetchResponse": "kio.schema.fetch.v12.response",
     "BrokerRegistrationRequest": "kio.schema.broker_registration.v4.request",
 }
 """kio has a module per version. These are the versions of the samples."""
@@ -45,6 +48,9 @@ class CodecCalls(NamedTuple):
 
     decode: Call
     encode: Call
+    """Encodes objects that exist already."""
+    build_and_encode: Call | None = None
+    """Builds the objects from plain values, and encodes them."""
 
 
 def import_installed() -> dict[str, str]:
@@ -97,14 +103,35 @@ def _bind_kio_writers(*parts: tuple[Callable[[io.BytesIO, object], None], object
     return call
 
 
+def _bind_kio_builders(*parts: tuple[Callable[[io.BytesIO, object], None], object]) -> Call:
+    """Return a call that builds each value of these pairs anew, and encodes it as `_bind_kio_writers` does."""
+    builders = [(write, compile_builder(value, _list_kio_arguments)) for write, value in parts]
+
+    def call() -> bytes:
+        buffer = io.BytesIO()
+        for write, build in builders:
+            write(buffer, build())
+        return buffer.getvalue()
+
+    return call
+
+
+def _list_kio_arguments(value: object) -> dict[str, object] | None:
+    if not dataclasses.is_dataclass(value):
+        return None
+    fields = dataclasses.fields(value)
+    return {field.name: getattr(value, field.name) for field in fields if getattr(value, field.name) != field.default}
+
+
 def _prepare_kio(case: Case) -> CodecCalls:
     serial = importlib.import_module("kio.serial")
     message_class = getattr(importlib.import_module(_KIO_MODULES[case.name]), case.name)
     decode = partial(serial.entity_reader(message_class), case.data, _START_OFFSET)
     message, _ = decode()
-    encode = _bind_kio_writers((serial.entity_writer(message_class), message))
-    assert encode() == case.data
-    return CodecCalls(decode, encode)
+    part = (serial.entity_writer(message_class), message)
+    calls = CodecCalls(decode, _bind_kio_writers(part), _bind_kio_builders(part))
+    assert calls.encode() == calls.build_and_encode() == case.data
+    return calls
 
 
 def _prepare_kio_request(case: Case) -> CodecCalls:
@@ -122,9 +149,10 @@ def _prepare_kio_request(case: Case) -> CodecCalls:
         return header, body
 
     header, body = decode()
-    encode = _bind_kio_writers((serial.entity_writer(header_class), header), (serial.entity_writer(body_class), body))
-    assert encode() == data
-    return CodecCalls(decode, encode)
+    parts = (serial.entity_writer(header_class), header), (serial.entity_writer(body_class), body)
+    calls = CodecCalls(decode, _bind_kio_writers(*parts), _bind_kio_builders(*parts))
+    assert calls.encode() == calls.build_and_encode() == data
+    return calls
 
 
 def _prepare_kio_batch() -> CodecCalls:
@@ -138,16 +166,40 @@ def _prepare_kio_batch() -> CodecCalls:
 def _prepare_kafka_python(case: Case) -> CodecCalls:
     message_class = _load_kafka_python_class(case)
     if case.has_header:
-        decode = partial(message_class.decode, case.data, version=case.version, header=True)
-        message = decode()
-        message.with_header(correlation_id=1, client_id="client")
-        return CodecCalls(decode, encode=partial(message.encode, version=case.version, header=True))
+        return _prepare_kafka_python_request(case, message_class)
     decode = partial(message_class.decode, case.data, version=case.version)
     message = decode()
     message._header = None  # Its decode omits this attribute, but its encode needs it.
-    encode = partial(message.encode, version=case.version)
-    assert bytes(encode()) == case.data
-    return CodecCalls(decode, encode)
+    build = compile_builder(message, _list_kafka_python_arguments)
+    version = case.version
+    calls = CodecCalls(decode, partial(message.encode, version=version), lambda: build().encode(version=version))
+    assert bytes(calls.encode()) == bytes(calls.build_and_encode()) == case.data
+    return calls
+
+
+def _prepare_kafka_python_request(case: Case, message_class: type) -> CodecCalls:
+    version = case.version
+    decode = partial(message_class.decode, case.data, version=version, header=True)
+    message = decode()
+    message.with_header(correlation_id=1, client_id="client")
+    # The request needs its version to build its header.
+    build = compile_builder(message, lambda value: _list_kafka_python_arguments(value, version=version))
+
+    def build_and_encode() -> object:
+        request = build()
+        request.with_header(correlation_id=1, client_id="client")
+        return request.encode(version=version, header=True)
+
+    calls = CodecCalls(decode, partial(message.encode, version=version, header=True), build_and_encode)
+    assert calls.encode() == calls.build_and_encode()
+    return calls
+
+
+def _list_kafka_python_arguments(value: object, **further: object) -> dict[str, object] | None:
+    if not isinstance(value, importlib.import_module("kafka.protocol.data_container").DataContainer):
+        return None
+    fields = type(value).fields
+    return {name: getattr(value, name) for name in fields if getattr(value, name) != fields[name].default} | further
 
 
 def _load_kafka_python_class(case: Case) -> type:

@@ -73,8 +73,12 @@ def report(rows: Sequence[Row], parts: Collection[str], extra_targets: Sequence[
     return [target.format_verdict(rows) for target in (*TARGETS, *extra_targets) if target.part in parts]
 
 
+BUILD_AND_ENCODE = "build and encode"
+"""The operation that builds a message from plain values and encodes it."""
+
 _MESSAGES = ("a", "b", "c", "c2", "d")
 """Samples of cases.py: UnregisterController (a), ApiVersions (b), Metadata (c, c2) and BrokerRegistration (d)."""
+_PEERS = ("kio", "kafka-python")
 TARGETS = (
     Target(
         "decode time against kio, a–d and c2, worst case",
@@ -112,6 +116,34 @@ TARGETS = (
         aggregate=min,
         must=20,
         aim=25,
+    ),
+    *(
+        Target(
+            f"build and encode against {peer}, a–d and c2, worst case",
+            operation=BUILD_AND_ENCODE,
+            against=peer,
+            cases=_MESSAGES,
+            aggregate=max,
+            must=0.2,
+            aim=0.1,
+            at_most=True,
+        )
+        for peer in _PEERS
+    ),
+    # Every codec copies the records of a Fetch response, which takes most of the time.
+    *(
+        Target(
+            f"{operation} against {peer}, Fetch response",
+            operation=operation,
+            against=peer,
+            cases=("f",),
+            aggregate=max,
+            must=must,
+            aim=None,
+            at_most=True,
+        )
+        for operation, must in (("decode", 1.1), (BUILD_AND_ENCODE, 0.6))
+        for peer in _PEERS
     ),
     Target(
         "start to the ready line against a bare trio listener, whole processes",
