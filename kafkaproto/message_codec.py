@@ -127,7 +127,11 @@ class MessageCodec:
         no message with this name.
         """
         read = self._readers.get((which, version)) or self._cache_reader(which, version)
-        size = len(data) if type(data) is bytes else memoryview(data).nbytes
+        # ``len`` counts items, which may be wider than a byte. A new view would add a third to a small message's time.
+        if type(data) is bytes or type(data) is bytearray:
+            size = len(data)
+        else:
+            size = (data if type(data) is memoryview else memoryview(data)).nbytes
         try:
             message, end = read(data, 0)
         except REFUSALS:

@@ -54,7 +54,7 @@ class Struct:
         """
         struct_class = type(self)
         arguments = []
-        for name, default, is_secret in _list_shown_fields(struct_class):
+        for name, default, is_secret in _list_shown_fields(struct_class):  # type: ignore[arg-type]  # a class is hashable
             value = getattr(self, name)
             if value is default or (type(value) is type(default) and value == default):
                 continue

@@ -9,6 +9,7 @@ EXPECTED_SOURCE = """\
 # UnregisterControllerRequest v0
 
 def decode(data, o):
+    if type(data) is not bytes: data = view_bytes(data)
     message = new(UnregisterControllerRequest)
     message.unknown_tagged_fields = ()
     message.controller_id, tags = READ_iB(data, o)
