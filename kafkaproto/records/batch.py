@@ -16,13 +16,17 @@ from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from functools import cache
 from itertools import chain
-from typing import ClassVar
+from typing import TYPE_CHECKING, ClassVar
 
+from kafkaproto.common.buffers import view_bytes
 from kafkaproto.records.backend import P, Programs, build_batch_codec, read_metadata, read_records
 from kafkaproto.records.compression import DECOMPRESSED_LIMIT, Compression, TooLargeError, decompress
 from kafkaproto.records.errors import BatchCutShortError, BatchError, ChecksumError, DecompressedSizeError, MagicError
 from kafkaproto.records.record import Record
 from kafkaproto.records.record_decoder import MIN_RECORD
+
+if TYPE_CHECKING:
+    from typing_extensions import Buffer
 
 HEADER = struct.Struct(">qiibIhiqqqhii")
 """The batch header: base offset, length, leader epoch, magic, checksum, attributes, last offset delta, base timestamp,
@@ -315,7 +319,7 @@ def _measure_batch(data: bytes | memoryview, position: int, *, legacy: bool) -> 
 
 
 def decode_batch(
-    data: bytes | bytearray | memoryview,
+    data: Buffer,
     position: int = 0,
     *,
     verify: bool = True,
@@ -337,7 +341,7 @@ def decode_batch(
         origin = 0
     else:
         # Any other buffer may change, so the batch gets a copy of its own bytes.
-        with memoryview(data) as whole, whole.cast("B") if whole.c_contiguous else memoryview(bytes(whole)) as view:
+        with view_bytes(data) as view:
             size = _measure_batch(view, position, legacy=legacy)
             data = view[position : position + size].tobytes()
         origin = position
@@ -360,7 +364,7 @@ def decode_batch(
 
 
 def iter_batches(
-    data: bytes | bytearray | memoryview,
+    data: Buffer,
     position: int = 0,
     *,
     verify: bool = True,

@@ -209,9 +209,8 @@ static inline int write_counted(Output *out, const void *data, Py_ssize_t size) 
 static int write_sized(Output *out, PyObject *value) {
     if (value == Py_None) return write_number(out, -1);
     if (PyBytes_CheckExact(value)) return write_counted(out, PyBytes_AsString(value), Py_SIZE(value));
-    if (!PyByteArray_CheckExact(value) && Py_TYPE(value) != &PyMemoryView_Type) return 0;
     Py_buffer view;
-    if (PyObject_GetBuffer(value, &view, PyBUF_SIMPLE) < 0) return PyErr_Clear(), 0;
+    if (!is_blob(value) || PyObject_GetBuffer(value, &view, PyBUF_SIMPLE) < 0) return PyErr_Clear(), 0;
     int written = write_counted(out, view.buf, view.len);
     PyBuffer_Release(&view);
     return written;
