@@ -14,7 +14,7 @@ from kafkaproto.kraft.metadata.java_hash import hash_coordinator_key
 from kafkaproto.messages.base import Struct
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import is_broker, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.state.node import NodeState
 
@@ -93,7 +93,7 @@ def check_key(
 
 def describe_missing_groups(
     node: NodeState, context: RequestContext, group_ids: Iterable[str], feature: str
-) -> DeferredResult:
+) -> ReadResult | DeferredResult:
     """Respond to a request to describe consumer, share or streams groups, with an error for each group.
 
     ``feature`` is the feature that enables the group type. No group of these types exists, since an offset commit

@@ -12,7 +12,7 @@ from kafkaproto.messages import PartitionRecord
 from kafkaproto.messages.base import Message
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.decisions.results import DeferredResult, ReadResult
-from mockcontroller.exchange.pacing import collect_paced
+from mockcontroller.exchange.pacing import collect_paced, collect_slice
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.state.node import NodeState
 
@@ -24,9 +24,16 @@ NO_EPOCH = -1
 """The leader epoch of a request that does not state an epoch."""
 
 
-def respond_paced(results: Iterable[T], build: Callable[[list[T]], Message]) -> DeferredResult:
-    """Build a response from lazy results without stalling other clients, since a request may name every partition."""
-    return DeferredResult(lambda: collect_paced(results), lambda _, collected: ReadResult(build(collected)))
+def respond_paced(results: Iterable[T], build: Callable[[list[T]], Message]) -> ReadResult | DeferredResult:
+    """Build a response from lazy results without stalling other clients, since a request may name every partition.
+
+    The first time slice runs at once, because a background task costs more than most requests do.
+    """
+    remaining = iter(results)
+    first_results: list[T] = []
+    if collect_slice(remaining, first_results):
+        return ReadResult(build(first_results))
+    return DeferredResult(lambda: collect_paced(remaining), lambda _, rest: ReadResult(build(first_results + rest)))
 
 
 def is_broker(node: NodeState) -> bool:

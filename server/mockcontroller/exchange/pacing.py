@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 from time import perf_counter
 from typing import TypeVar
 
@@ -19,11 +19,18 @@ async def collect_paced(items: Iterable[T]) -> list[T]:
 
     The iterable must tolerate the changes that those tasks make.
     """
-    collected = []
+    collected: list[T] = []
+    remaining = iter(items)
+    while not collect_slice(remaining, collected):
+        await trio.lowlevel.checkpoint()
+    return collected
+
+
+def collect_slice(items: Iterator[T], collected: list[T]) -> bool:
+    """Move items to the list for one time slice, and return whether the iterator has ended."""
     deadline = perf_counter() + _SLICE_S
     for item in items:
         collected.append(item)
         if perf_counter() >= deadline:
-            await trio.lowlevel.checkpoint()
-            deadline = perf_counter() + _SLICE_S
-    return collected
+            return False
+    return True

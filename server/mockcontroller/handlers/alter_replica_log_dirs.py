@@ -21,14 +21,14 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.cordons import is_cordoned
 from mockcontroller.broker_role.replicas import LOG_DIR, TopicAccess, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.ALTER_REPLICA_LOG_DIRS, listener="broker")
-def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> DeferredResult:
+def alter_replica_log_dirs(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Validate the requested moves of replicas."""
     request = context.request.body
     assert isinstance(request, AlterReplicaLogDirsRequest)

@@ -9,14 +9,14 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.DELETE_GROUPS, listener="broker")
-def delete_groups(node: NodeState, context: RequestContext) -> DeferredResult:
+def delete_groups(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Delete groups with their offsets."""
     request = context.request.body
     assert isinstance(request, DeleteGroupsRequest)

@@ -18,7 +18,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.metadata_cache import INTERNAL_TOPICS
 from mockcontroller.broker_role.replicas import TopicAccess, find_dynamic_config, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -29,7 +29,7 @@ _UNKNOWN_LOW_WATERMARK = -1
 
 
 @reads(ApiKey.DELETE_RECORDS, listener="broker")
-def delete_records(node: NodeState, context: RequestContext) -> DeferredResult:
+def delete_records(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Validate the request, and report a low watermark of 0 for each valid partition."""
     request = context.request.body
     assert isinstance(request, DeleteRecordsRequest)

@@ -12,7 +12,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -26,7 +26,7 @@ _CONFIG_OPERATIONS = (AclOperation.DESCRIBE_CONFIGS, AclOperation.ALTER_CONFIGS)
 
 
 @reads(ApiKey.DESCRIBE_GROUPS, listener="broker")
-def describe_groups(node: NodeState, context: RequestContext) -> DeferredResult:
+def describe_groups(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Describe an existing group as Empty, and any other group as Dead."""
     request = context.request.body
     assert isinstance(request, DescribeGroupsRequest)

@@ -10,7 +10,7 @@ from kafkaproto.messages.describe_producers_response import PartitionResponse, T
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
 from mockcontroller.decisions.configs.changes import check_name
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
@@ -18,7 +18,7 @@ from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.DESCRIBE_PRODUCERS, listener="broker")
-def describe_producers(node: NodeState, context: RequestContext) -> DeferredResult:
+def describe_producers(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Report that each partition has no active producers."""
     request = context.request.body
     assert isinstance(request, DescribeProducersRequest)

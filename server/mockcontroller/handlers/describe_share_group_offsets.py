@@ -10,7 +10,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.replicas import respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.data_plane import point_to_real_brokers
 from mockcontroller.handlers.registry import reads
@@ -18,7 +18,7 @@ from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.DESCRIBE_SHARE_GROUP_OFFSETS, listener="broker", left_out="named partitions, which get NOT_COORDINATOR")
-def describe_share_group_offsets(node: NodeState, context: RequestContext) -> DeferredResult:
+def describe_share_group_offsets(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Report no offsets for each group, since the mock has no share groups."""
     request = context.request.body
     assert isinstance(request, DescribeShareGroupOffsetsRequest)

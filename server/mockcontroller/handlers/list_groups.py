@@ -11,14 +11,14 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import is_coordinator
 from mockcontroller.broker_role.replicas import respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.LIST_GROUPS, listener="broker")
-def list_groups(node: NodeState, context: RequestContext) -> DeferredResult:
+def list_groups(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """List the groups that this broker coordinates and the client may describe. All are empty classic groups."""
     request = context.request.body
     assert isinstance(request, ListGroupsRequest)

@@ -11,7 +11,7 @@ from kafkaproto.messages.list_offsets_response import ListOffsetsPartitionRespon
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -38,7 +38,7 @@ _LEADER_EPOCH_VERSION = 4
 
 
 @reads(ApiKey.LIST_OFFSETS, listener="broker")
-def list_offsets(node: NodeState, context: RequestContext) -> DeferredResult:
+def list_offsets(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Return 0 as the earliest and the latest offset. No other timestamp has an offset, since every log is empty."""
     request = context.request.body
     assert isinstance(request, ListOffsetsRequest)

@@ -12,7 +12,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import is_since
 from mockcontroller.broker_role.coordinator import authorize_key, is_coordinator
 from mockcontroller.broker_role.replicas import TopicAccess, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -26,7 +26,7 @@ _MAX_METADATA_LENGTH = 4096
 
 
 @reads(ApiKey.OFFSET_COMMIT, listener="broker", left_out="persistence and expiration of offsets")
-def offset_commit(node: NodeState, context: RequestContext) -> DeferredResult:
+def offset_commit(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Store the offsets. The first commit creates the group."""
     request = context.request.body
     assert isinstance(request, OffsetCommitRequest)

@@ -23,7 +23,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.coordinator import check_key
 from mockcontroller.broker_role.metadata_cache import may_describe
 from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.broker_state import GroupOffsets
@@ -43,7 +43,7 @@ _PartitionT = TypeVar("_PartitionT", OffsetFetchResponsePartition, OffsetFetchRe
 
 
 @reads(ApiKey.OFFSET_FETCH, listener="broker")
-def offset_fetch(node: NodeState, context: RequestContext) -> DeferredResult:
+def offset_fetch(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Return the committed offsets. An unknown group, topic or partition has offset -1 and no error."""
     request = context.request.body
     assert isinstance(request, OffsetFetchRequest)

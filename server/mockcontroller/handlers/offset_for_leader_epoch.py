@@ -8,14 +8,14 @@ from kafkaproto.messages.offset_for_leader_epoch_request import OffsetForLeaderT
 from kafkaproto.messages.offset_for_leader_epoch_response import EpochEndOffset, OffsetForLeaderTopicResult
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess, respond_paced
-from mockcontroller.decisions.results import DeferredResult
+from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
 
 @reads(ApiKey.OFFSET_FOR_LEADER_EPOCH, listener="broker")
-def offset_for_leader_epoch(node: NodeState, context: RequestContext) -> DeferredResult:
+def offset_for_leader_epoch(node: NodeState, context: RequestContext) -> ReadResult | DeferredResult:
     """Return 0 as the end offset of every epoch up to the current leader epoch, since every log is empty."""
     request = context.request.body
     assert isinstance(request, OffsetForLeaderEpochRequest)

@@ -37,14 +37,16 @@ def test_fetch_waits_unless_its_topic_is_deleted(mock):
 
 
 @pytest.mark.filterwarnings("error")
-async def test_closed_connection_may_drop_a_pending_response():
+async def test_closed_connection_may_drop_a_pending_response(monkeypatch):
     """Dropping the first response without awaiting it must not cause a warning."""
-    header = messages.RequestHeader(request_api_key=ApiKey.LIST_GROUPS)
-    request = Request(header, header_version=1, body=messages.ListGroupsRequest())
+    # A response is pending only if it needs a second time slice.
+    monkeypatch.setattr("mockcontroller.exchange.pacing._SLICE_S", 0)
+    header = messages.RequestHeader(request_api_key=ApiKey.DESCRIBE_GROUPS)
+    request = Request(header, header_version=1, body=messages.DescribeGroupsRequest(groups=["a"]))
     context = requests.RequestContext(request, requests.Client("c", kind="broker"))
     async with harness.running_controller() as peer:
         peer.controller.answer(context)
-        assert (await peer.controller.answer(context)).body.groups == []
+        assert len((await peer.controller.answer(context)).body.groups) == 1
 
 
 def check_writes_time_out(server):
