@@ -8,8 +8,8 @@ from __future__ import annotations
 
 import uuid
 from collections import Counter
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from itertools import chain
+from collections.abc import Collection, Iterator, Mapping
+from functools import partial
 from operator import attrgetter
 from typing import TYPE_CHECKING, ClassVar, NamedTuple, Self, TypeVar
 
@@ -20,6 +20,7 @@ from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.kraft.metadata.shared_dict import SharedDict
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.index import Index
     from kafkaproto.messages import AccessControlEntryRecord, RemoveAccessControlEntryRecord
 
 T = TypeVar("T")
@@ -92,12 +93,22 @@ class Acl(NamedTuple):
         )
 
 
+AclEntry = tuple[uuid.UUID, Acl]
+"""An ACL with its id."""
+
 AclsByCaller = dict[Caller, dict[uuid.UUID, Acl]]
 """The ACLs of one pattern, by caller and id."""
 
 
 def _copy_acls_by_caller(acls_by_caller: AclsByCaller) -> AclsByCaller:
     return {caller: acls.copy() for caller, acls in acls_by_caller.items()}
+
+
+def _select_fields(positions: tuple[int, ...], entry: AclEntry) -> list[tuple[object, ...]]:
+    """Return the entry's only label in the index by the fields at these positions: see `Acls.find`."""
+    _, acl = entry
+    fields = (*acl.pattern, acl.principal, acl.host, acl.operation, acl.permission)
+    return [tuple(map(fields.__getitem__, positions))]
 
 
 class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
@@ -111,6 +122,8 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         self._cached_ranges: frozenset[str] | None = None
         # ACLs that were removed under one id while another id still had them. Kafka's controller counts them as gone.
         self._removed_duplicates: set[Acl] = set()
+        self._indexes: dict[tuple[int, ...], Index[AclEntry]] = {}
+        """An index for each combination of fields that `find` was called with."""
         for acl_id, acl in (by_id or {}).items():
             self._put(acl_id, acl)
 
@@ -135,20 +148,24 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
             self._cached_ranges = frozenset(self._range_counts)
         return self._cached_ranges
 
-    @property
-    def patterns(self) -> Iterable[AclPattern]:
-        """The patterns that have ACLs."""
-        return self._by_pattern.keys()
-
     def has(self, acl: Acl) -> bool:
         """Return whether an equal ACL exists under any id."""
         acls_by_caller = self._by_pattern.get(acl.pattern, {})
         return acl in acls_by_caller.get(acl.caller, {}).values()
 
-    def with_pattern(self, pattern: AclPattern) -> Iterator[tuple[uuid.UUID, Acl]]:
-        """Iterate over ``(id, ACL)`` for the ACLs that have exactly this pattern."""
-        acls_by_caller = self._by_pattern.get(pattern, {})
-        return chain.from_iterable(acls.items() for acls in acls_by_caller.values())
+    def find(self, positions: tuple[int, ...], values: tuple[object, ...]) -> Collection[AclEntry]:
+        """Return the ACLs whose fields at these positions have these values. The result is valid until a change.
+
+        The fields are the three of the pattern, followed by the others of `Acl`.
+        """
+        if not positions:
+            return self._by_id.items()
+        if positions not in self._indexes:
+            # Imported only here, because most mocks never search.
+            from kafkaproto.kraft.metadata.index import Index
+
+            self._indexes[positions] = Index(self._by_id.items(), partial(_select_fields, positions))
+        return self._indexes[positions].find(values)
 
     def list_for_resource(self, resource_type: int, name: str) -> list[AclsByCaller]:
         """Return the ACLs of each pattern that covers the resource.
@@ -193,6 +210,8 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         self._by_id[acl_id] = acl
         acls_by_caller = self._by_pattern.writable(acl.pattern, default={})
         acls_by_caller.setdefault(acl.caller, {})[acl_id] = acl
+        for index in self._indexes.values():
+            index.add((acl_id, acl))
 
         if acl.pattern.type == PatternType.PREFIXED:
             self._prefix_lengths[len(acl.pattern.name)] += 1
@@ -205,6 +224,8 @@ class Acls(ImageSection, Mapping[uuid.UUID, Acl]):
         if acl is None:
             return
 
+        for index in self._indexes.values():
+            index.discard((acl_id, acl))
         if acl.pattern.type == PatternType.PREFIXED:
             _decrement(self._prefix_lengths, len(acl.pattern.name))
         if is_range(acl.host):

@@ -1,6 +1,6 @@
 """Java's hashes, by which Kafka orders its maps and assigns groups to partitions."""
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from typing import TypeVar
 
 K = TypeVar("K")
@@ -11,13 +11,18 @@ _LOAD_FACTOR = 0.75
 
 def hash_string(text: str) -> int:
     """Return Java's ``String.hashCode`` of the text, as an unsigned 32-bit number."""
-    # Java hashes UTF-16 code units, and its strings may contain unpaired surrogates.
-    encoded = text.encode("utf-16-be", "surrogatepass")
     hash_code = 0
-    for high_byte, low_byte in zip(encoded[::2], encoded[1::2], strict=True):
-        code_unit = (high_byte << 8) | low_byte
+    for code_unit in _list_code_units(text):
         hash_code = (31 * hash_code + code_unit) & 0xFFFFFFFF
     return hash_code
+
+
+def _list_code_units(text: str) -> Iterable[int]:
+    """Return the UTF-16 code units of which a Java string consists. It may contain unpaired surrogates."""
+    if text.isascii():
+        return text.encode()
+    encoded = text.encode("utf-16-be", "surrogatepass")
+    return [(high_byte << 8) | low_byte for high_byte, low_byte in zip(encoded[::2], encoded[1::2], strict=True)]
 
 
 def hash_coordinator_key(key: str) -> int:
@@ -45,6 +50,8 @@ def sort_by_hash(keys: Collection[K], hash_key: Callable[[K], int], capacity: in
 
     Java reorders a bucket of more than eight keys. That is rare, and is left out.
     """
+    if len(keys) <= 1:
+        return list(keys)
     bucket_count = count_buckets(len(keys), capacity)
 
     def find_bucket(key: K) -> int:

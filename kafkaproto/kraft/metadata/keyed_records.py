@@ -7,13 +7,15 @@ from __future__ import annotations
 
 import copy
 from abc import abstractmethod
-from collections.abc import Hashable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar
+from collections.abc import Hashable, Iterable, Iterator, Mapping
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, ClassVar, Self, TypeVar, cast
 
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.messages.base import Message, Struct
 
 if TYPE_CHECKING:
+    from kafkaproto.kraft.metadata.index import Index
     from kafkaproto.kraft.metadata.quota_order import EntityKey, QuotaOrder
     from kafkaproto.messages import (
         ClientQuotaRecord,
@@ -85,6 +87,15 @@ class LatestRecordByKey(ImageSection, Mapping[Hashable, Message]):
         return iter(self._by_key.values())
 
 
+_get_unknown_tags = attrgetter("unknown_tagged_fields")
+_get_type_and_name = attrgetter("entity_type", "entity_name")
+
+
+def build_entity_key(components: Iterable[Struct]) -> EntityKey:
+    """Return the key of the quota entity that has these components in a record or a request."""
+    return frozenset(map(_get_type_and_name, components))
+
+
 class ClientQuotas(LatestRecordByKey):
     """Quota records by entity and quota key. The order of an entity's components does not matter."""
 
@@ -106,16 +117,23 @@ class ClientQuotas(LatestRecordByKey):
 
     @staticmethod
     def key(record: ClientQuotaRecord) -> tuple[EntityKey, str]:
-        entity = frozenset((component.entity_type, component.entity_name) for component in record.entity)
-        return entity, record.key
+        return build_entity_key(record.entity), record.key
+
+    def find_value(self, entity: EntityKey, quota_key: str) -> float | None:
+        """Return the value of a quota, or ``None`` if it is not set."""
+        record: Any = self._by_key.get((entity, quota_key))
+        return None if record is None else record.value
 
     def change(self, record: ClientQuotaRecord) -> None:
         """Set or remove the record's quota."""
+        key = self.key(record)
         if record.remove:
-            self.drop(record)
+            self._by_key.pop(key, None)
         else:
-            self.keep(record)
-        entity, quota_key = self.key(record)
+            # `keep` would copy every record, since each has nested structs.
+            has_tags = record.unknown_tagged_fields or any(map(_get_unknown_tags, record.entity))
+            self._by_key[key] = drop_unknown_tags(record) if has_tags else record
+        entity, quota_key = key
         self.batch_changes.setdefault(entity, {})[quota_key] = not record.remove
 
     def end_batch(self) -> None:
@@ -133,11 +151,37 @@ class ClientQuotas(LatestRecordByKey):
     REPLAYS: ClassVar = {"ClientQuotaRecord": change}
 
 
+def _list_user_of_key(key: Any) -> list[str]:
+    user, _mechanism = key
+    return [user]
+
+
 class ScramCredentials(LatestRecordByKey):
     """SCRAM credential records by user and mechanism."""
 
+    _keys_by_user: Index[Hashable] | None = None
+
+    def list_of_user(self, user: str) -> list[UserScramCredentialRecord]:
+        """Return the credentials of a user, in insertion order."""
+        if self._keys_by_user is None:
+            # Imported only here, because most mocks never search.
+            from kafkaproto.kraft.metadata.index import Index
+
+            self._keys_by_user = Index(self._by_key, _list_user_of_key)
+        return [cast("UserScramCredentialRecord", self._by_key[key]) for key in self._keys_by_user.find(user)]
+
+    def keep(self, record: Message) -> None:
+        super().keep(record)
+        if self._keys_by_user is not None:
+            self._keys_by_user.add(self.key(record))
+
+    def drop(self, record: Message) -> None:
+        super().drop(record)
+        if self._keys_by_user is not None:
+            self._keys_by_user.discard(self.key(record))
+
     @staticmethod
-    def key(record: UserScramCredentialRecord | RemoveUserScramCredentialRecord) -> Hashable:
+    def key(record: Any) -> Hashable:
         return record.name, record.mechanism
 
     def remove(self, record: RemoveUserScramCredentialRecord) -> str | None:
@@ -148,7 +192,7 @@ class ScramCredentials(LatestRecordByKey):
         return None
 
     REPLAYS: ClassVar = {
-        "UserScramCredentialRecord": LatestRecordByKey.keep,
+        "UserScramCredentialRecord": keep,
         "RemoveUserScramCredentialRecord": remove,
     }
 

@@ -17,8 +17,9 @@ from collections.abc import Iterator, Mapping
 
 from kafkaproto.common.constants import RECORDS_MAX
 from kafkaproto.kraft.controller_rules.release_changes import REJECTS_NON_FINITE_QUOTAS
-from kafkaproto.kraft.metadata.java_hash import hash_string, sort_by_hash
-from kafkaproto.kraft.metadata.quota_order import EntityKey, hash_entity
+from kafkaproto.kraft.metadata.java_hash import sort_by_hash
+from kafkaproto.kraft.metadata.keyed_records import ClientQuotas, build_entity_key
+from kafkaproto.kraft.metadata.quota_order import EntityKey, hash_entity, hash_keyword
 from kafkaproto.messages import (
     AlterClientQuotasRequest,
     AlterClientQuotasResponse,
@@ -77,11 +78,11 @@ def alter_client_quotas(node: NodeState, context: RequestContext) -> ControllerR
     results: dict[EntityKey, alter_client_quotas_response.EntryData] = {}
     records: list[Message] = []
     for entry in request.entries:
-        entity_key = frozenset((component.entity_type, component.entity_name) for component in entry.entity)
+        entity_key = build_entity_key(entry.entity)
         result = _build_result(entry)
         try:
-            _validate_entry(entry, node.config.release, is_duplicate=entity_key in results)
-            records += _build_records(node, entry)
+            _validate_entry(entry, entity_key, node.config.release, is_duplicate=entity_key in results)
+            records += _build_records(node.pending.quotas, entity_key, entry)
         except ApiError as error:
             result.error_code = int(error.code)
             result.error_message = error.text
@@ -100,25 +101,26 @@ def _build_result(entry: EntryData) -> alter_client_quotas_response.EntryData:
     names = {component.entity_type: component.entity_name for component in entry.entity}
     entity = [
         alter_client_quotas_response.EntityData(entity_type=entity_type, entity_name=names[entity_type])
-        for entity_type in sort_by_hash(names, hash_string, capacity=len(entry.entity))
+        for entity_type in sort_by_hash(names, hash_keyword, capacity=len(entry.entity))
     ]
     return alter_client_quotas_response.EntryData(error_message=None, entity=entity)
 
 
-def _validate_entry(entry: EntryData, release: str, *, is_duplicate: bool) -> None:
+def _validate_entry(entry: EntryData, entity_key: EntityKey, release: str, *, is_duplicate: bool) -> None:
     """Raise ``ApiError`` if the entity or one of its operations is invalid."""
     if is_duplicate:
         raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate entity in the request")
 
-    entity_types = frozenset(component.entity_type for component in entry.entity)
+    entity_types = frozenset(dict(entity_key))
     quotas = QUOTAS.get(entity_types)
     if quotas is None:
         type_names = " and ".join(sorted(entity_types)) or "empty"
         raise ApiError(ErrorCode.INVALID_REQUEST, f"invalid quota entity: {type_names}")
-    if any(component.entity_name == "" for component in entry.entity):
-        raise ApiError(ErrorCode.INVALID_REQUEST, "a name is empty")
+    for _, name in entity_key:
+        if name == "":
+            raise ApiError(ErrorCode.INVALID_REQUEST, "a name is empty")
 
-    if len({op.key for op in entry.ops}) < len(entry.ops):
+    if len(entry.ops) > 1 and len({op.key for op in entry.ops}) < len(entry.ops):
         raise ApiError(ErrorCode.INVALID_REQUEST, "duplicate quota key")
     for op in entry.ops:
         if not op.remove:
@@ -143,19 +145,14 @@ def _validate_value(op: OpData, quotas: Mapping[str, int | None], release: str) 
         raise ApiError(ErrorCode.INVALID_REQUEST, f"{op.key} must be an integer")
 
 
-def _build_records(node: NodeState, entry: EntryData) -> Iterator[ClientQuotaRecord]:
+def _build_records(quotas: ClientQuotas, entity_key: EntityKey, entry: EntryData) -> Iterator[ClientQuotaRecord]:
     """Yield a record for each operation that changes a quota."""
     for op in entry.ops:
+        target_value = None if op.remove else op.value
+        if quotas.find_value(entity_key, op.key) == target_value:
+            continue
         entity = [
             client_quota_record.EntityData(entity_type=component.entity_type, entity_name=component.entity_name)
             for component in entry.entity
         ]
-        value = 0.0 if op.remove else op.value
-        record = ClientQuotaRecord(entity=entity, key=op.key, value=value, remove=op.remove)
-
-        current_record = node.pending.quotas.get(node.pending.quotas.key(record))
-        # Only the values are compared, since a request may list the entity's components in any order.
-        current_value = current_record.value if isinstance(current_record, ClientQuotaRecord) else None
-        target_value = None if op.remove else value
-        if current_value != target_value:
-            yield record
+        yield ClientQuotaRecord(entity=entity, key=op.key, value=0.0 if op.remove else op.value, remove=op.remove)

@@ -17,8 +17,8 @@ from __future__ import annotations
 import uuid
 
 from kafkaproto.common.constants import RECORDS_MAX, AclOperation, AclPermission, AclResourceType, PatternType
-from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
-from kafkaproto.kraft.metadata.acls import Acl
+from kafkaproto.kraft.metadata.acl_search import AclFilter, find_acls
+from kafkaproto.kraft.metadata.acls import Acl, AclEntry
 from kafkaproto.kraft.metadata.log import PendingBatch
 from kafkaproto.messages import DeleteAclsRequest, DeleteAclsResponse, RemoveAccessControlEntryRecord
 from kafkaproto.messages.delete_acls_response import DeleteAclsFilterResult, DeleteAclsMatchingAcl
@@ -48,7 +48,6 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     if not node.is_active:
         return ControllerResult.reject(not_controller_response)
 
-    search = AclSearch(node.pending.acls)
     results = []
     # Keyed by id, since several filters may match the same ACL.
     removals: dict[uuid.UUID, RemoveAccessControlEntryRecord] = {}
@@ -60,7 +59,8 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
             continue
 
         result = DeleteAclsFilterResult(error_message=None)
-        for acl_id, acl in search.matching(acl_filter):
+        matches = find_acls(node.pending.acls, acl_filter)
+        for acl_id, acl in sorted(matches, key=_get_id_number):
             # As on a real controller, any match beyond the limit is an error, even an ACL that matched before.
             if len(removals) >= RECORDS_MAX:
                 message = f"one request may delete {RECORDS_MAX} ACLs, and more match"
@@ -75,6 +75,11 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     batches = (PendingBatch.data(*removals.values()),) if removals else ()
     has_success = any(not result.error_code for result in results)
     return ControllerResult(response, batches, waits=has_success, lost=not_controller_response)
+
+
+def _get_id_number(entry: AclEntry) -> int:
+    acl_id, _ = entry
+    return acl_id.int
 
 
 def _check_filter(acl_filter: AclFilter) -> str | None:

@@ -12,19 +12,17 @@ Kafka's order is that of a hash map.
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from itertools import groupby
-from operator import attrgetter
+from collections.abc import Iterable, Iterator
 
-from kafkaproto.common.constants import AclOperation, AclResourceType
-from kafkaproto.kraft.metadata.acl_search import AclSearch
-from kafkaproto.kraft.metadata.acls import Acl, AclPattern
+from kafkaproto.common.constants import AclOperation
+from kafkaproto.kraft.metadata.acl_search import find_acls
+from kafkaproto.kraft.metadata.acls import Acl, AclEntry, AclPattern
 from kafkaproto.messages import DescribeAclsRequest, DescribeAclsResponse
 from kafkaproto.messages.describe_acls_response import AclDescription, DescribeAclsResource
 from kafkaproto.protocol.api_keys import ApiKey
+from mockcontroller.broker_role.replicas import respond_paced
 from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.results import DeferredResult, ReadResult
-from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
@@ -45,28 +43,24 @@ def describe_acls(node: NodeState, context: RequestContext) -> ReadResult | Defe
     if disabled_response is not None:
         return ReadResult(disabled_response)
 
-    acl_filter = acl_codes.parse_filter(node, request)
-    search = AclSearch(node.committed.acls)
-    if acl_filter.name is None or acl_filter.resource_type == AclResourceType.ANY:
-        # Such a filter has to visit every pattern, so other clients are served in between.
-        scanned = map(_describe_matches, search.scan(acl_filter))
-        return DeferredResult(lambda: collect_paced(scanned), _respond)
-
-    matches = sorted(acl for _, acl in search.matching(acl_filter))
-    resources = [_describe_resource(pattern, acls) for pattern, acls in groupby(matches, attrgetter("pattern"))]
-    return _respond(node, resources)
+    matches = find_acls(node.committed.acls, acl_codes.parse_filter(node, request))
+    return respond_paced(_iter_resources(matches), _build_response)
 
 
-def _respond(_node: NodeState, resources: Iterable[DescribeAclsResource | None]) -> ReadResult:
-    matched = [resource for resource in resources if resource is not None]
-    return ReadResult(DescribeAclsResponse(error_message="", resources=matched))
+def _iter_resources(matches: Iterable[AclEntry]) -> Iterator[DescribeAclsResource | None]:
+    """Yield the description of each pattern. While the ACLs are grouped, ``None`` lets other clients be served."""
+    acls_by_pattern: dict[AclPattern, list[Acl]] = {}
+    for _, acl in matches:
+        acls_by_pattern.setdefault(acl.pattern, []).append(acl)
+        yield None
+    for pattern in sorted(acls_by_pattern):
+        yield _describe_resource(pattern, sorted(acls_by_pattern[pattern]))
 
 
-def _describe_matches(acls: list[Acl]) -> DescribeAclsResource | None:
-    """Describe the matching ACLs of one pattern, or return ``None`` if the pattern has no matches."""
-    if not acls:
-        return None
-    return _describe_resource(acls[0].pattern, acls)
+def _build_response(resources: Iterable[DescribeAclsResource | None]) -> DescribeAclsResponse:
+    return DescribeAclsResponse(
+        error_message="", resources=[resource for resource in resources if resource is not None]
+    )
 
 
 def _describe_resource(pattern: AclPattern, acls: Iterable[Acl]) -> DescribeAclsResource:

@@ -16,9 +16,9 @@ from collections.abc import Mapping, Sequence
 
 from kafkaproto.common.constants import AclOperation
 from kafkaproto.kraft.controller_rules.release_changes import INDEXES_QUOTAS
-from kafkaproto.kraft.metadata.java_hash import choose_copy_capacity, hash_string, sort_by_hash
+from kafkaproto.kraft.metadata.java_hash import choose_copy_capacity, count_buckets, sort_by_hash
 from kafkaproto.kraft.metadata.keyed_records import ClientQuotas
-from kafkaproto.kraft.metadata.quota_order import EntityKey, hash_entity
+from kafkaproto.kraft.metadata.quota_order import EntityKey, EntityLabel, hash_entity, hash_keyword
 from kafkaproto.messages import ClientQuotaRecord, DescribeClientQuotasRequest, DescribeClientQuotasResponse
 from kafkaproto.messages.describe_client_quotas_request import ComponentData
 from kafkaproto.messages.describe_client_quotas_response import EntityData, EntryData, ValueData
@@ -58,27 +58,38 @@ def describe_client_quotas(node: NodeState, context: RequestContext) -> ReadResu
         return _matches_filter(dict(entity), request.components, strict=request.strict)
 
     quotas = node.committed.quotas
+    entities = quotas.order.list_entities(matches, labels=map(_build_label, request.components))
     if request.components and is_since(node.config.release, INDEXES_QUOTAS):
-        entities = [entity for entity in _select_as_index(quotas, request.components) if matches(entity)]
-    else:
-        entities = quotas.order.list_entities(matches)
+        entities = _sort_as_index(entities, quotas, request.components)
     entries = [_build_entry(quotas, entity) for entity in entities]
     return ReadResult(DescribeClientQuotasResponse(entries=entries))
 
 
-def _select_as_index(quotas: ClientQuotas, components: Sequence[ComponentData]) -> list[EntityKey]:
-    """Return the entities that Kafka copies from its index for one component, preferably one that names an entity."""
+def _build_label(component: ComponentData) -> EntityLabel:
+    """Return the label of the entities that a valid component matches."""
+    if component.match_type == ANY:
+        return component.entity_type
+    return component.entity_type, component.match
+
+
+def _sort_as_index(
+    entities: list[EntityKey], quotas: ClientQuotas, components: Sequence[ComponentData]
+) -> list[EntityKey]:
+    """Return the entities in the order of Kafka's copy of its index for one component.
+
+    Kafka prefers a component that names an entity. Both maps are sized for all entities that this component matches.
+    """
     named = [component for component in components if component.match_type != ANY]
-    first, *_ = sort_by_hash(named or components, lambda component: hash_string(component.entity_type))
-    matches = quotas.order.list_entities(lambda entity: _matches_filter(dict(entity), [first], strict=False))
-    index = sort_by_hash(matches, hash_entity)
-    return sort_by_hash(index, hash_entity, choose_copy_capacity(len(index)))
+    first, *_ = sort_by_hash(named or components, lambda component: hash_keyword(component.entity_type))
+    index_size = len(quotas.order.find_entities(_build_label(first)))
+    index = sort_by_hash(entities, hash_entity, count_buckets(index_size))
+    return sort_by_hash(index, hash_entity, count_buckets(index_size, choose_copy_capacity(index_size)))
 
 
 def _build_entry(quotas: ClientQuotas, entity: EntityKey) -> EntryData:
     names = dict(entity)
     entry = EntryData()
-    for entity_type in sort_by_hash(names, hash_string):
+    for entity_type in sort_by_hash(names, hash_keyword):
         entry.entity.append(EntityData(entity_type=entity_type, entity_name=names[entity_type]))
     for key in quotas.order.list_keys(entity):
         record = quotas[entity, key]

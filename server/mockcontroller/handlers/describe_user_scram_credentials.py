@@ -11,7 +11,7 @@ A request without users lists all users that have credentials.
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
+from collections import Counter
 from collections.abc import Iterable
 from typing import cast
 
@@ -46,24 +46,26 @@ def describe_users(node: NodeState, context: RequestContext) -> ReadResult:
     request = context.request.body
     assert isinstance(request, DescribeUserScramCredentialsRequest)
 
-    credentials_by_user: defaultdict[str, list[CredentialInfo]] = defaultdict(list)
-    records = cast("Iterable[UserScramCredentialRecord]", node.committed.credentials.values())
-    for record in records:
-        credential = CredentialInfo(mechanism=record.mechanism, iterations=record.iterations)
-        credentials_by_user[record.name].append(credential)
-
+    credentials = node.committed.credentials
     name_counts = Counter(user.name for user in request.users or ())
-    names = list(name_counts) if name_counts else list(credentials_by_user)
+    names: Iterable[str] = name_counts
+    if not name_counts:
+        all_records = cast("Iterable[UserScramCredentialRecord]", credentials.values())
+        names = dict.fromkeys(record.name for record in all_records)
+
     response = DescribeUserScramCredentialsResponse()
     for name in names:
         result = DescribeUserScramCredentialsResult(user=name)
+        records = credentials.list_of_user(name)
         if name_counts[name] > 1:
             result.error_code = int(ErrorCode.DUPLICATE_RESOURCE)
             result.error_message = "duplicate user in the request"
-        elif name not in credentials_by_user:
+        elif not records:
             result.error_code = int(ErrorCode.RESOURCE_NOT_FOUND)
             result.error_message = "the user has no credentials"
         else:
-            result.credential_infos = credentials_by_user[name]
+            result.credential_infos = [
+                CredentialInfo(mechanism=record.mechanism, iterations=record.iterations) for record in records
+            ]
         response.results.append(result)
     return ReadResult(response)

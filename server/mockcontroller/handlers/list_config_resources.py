@@ -50,4 +50,4 @@ def _list_names(node: NodeState, context: RequestContext, resource_type: int) ->
         return node.committed.topics.names()
     if resource_type in (ConfigResourceType.BROKER, ConfigResourceType.BROKER_LOGGER):
         return [str(broker_id) for broker_id in MetadataCache(node, context).alive]
-    return [resource.name for resource in node.committed.configs if resource.type == resource_type]
+    return [resource.name for resource in node.committed.configs.list_resources(resource_type)]

@@ -7,7 +7,7 @@ import random
 import pytest
 
 from kafkaproto.common.constants import AclOperation, AclPermission, AclResourceType, PatternType
-from kafkaproto.kraft.metadata.acl_search import AclFilter, AclSearch
+from kafkaproto.kraft.metadata.acl_search import AclFilter, find_acls
 from kafkaproto.kraft.metadata.acls import Acl, AclPattern
 from tests.support.codec.random_acls import random_acl, replay_acls
 
@@ -67,10 +67,9 @@ def test_filters_agree_with_the_naive_model(seed: int) -> None:
     acls = [random_acl(rng) for _ in range(80)]
     image = replay_acls(acls, rng)
     nonempty_results = 0
-    search = AclSearch(image)
     for _ in range(300):
         acl_filter = draw_filter(rng)
-        matching = search.matching(acl_filter)
+        matching = sorted(find_acls(image, acl_filter))
         assert matching == [(acl_id, acl) for acl_id, acl in image.items() if _matches_filter(acl_filter, acl)]
         if matching:
             nonempty_results += 1

@@ -1,7 +1,7 @@
 """Tests that the work for a request is linear in its size and in the cluster's size, so no request stalls the node.
 
 Every advertised API gets a large request and one of a tenth of the size. Work is counted in function calls, so the
-speed of the machine does not matter.
+speed of the machine does not matter. The work for a request that names one item does not grow with the cluster at all.
 """
 
 from __future__ import annotations
@@ -19,10 +19,12 @@ from kafkaproto.kraft.metadata.log import InMemoryLog, PendingBatch
 from kafkaproto.messages import RequestHeader
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
+from mockcontroller.controller.controller import Controller
 from mockcontroller.exchange.requests import Client, Reply, RequestContext
 from mockcontroller.handlers.registry import handler_of
 from mockcontroller.logs.formatters import TextFormatter
 from mockcontroller.state.raft import Raft
+from tests.mock.controller.one_item_requests import build_one_item_requests, iter_filling_requests
 from tests.mock.controller.plausible_requests import build_field_factories
 from tests.support.mocks.controller_harness import Peer, running_controller
 from tests.support.mocks.large_messages import build_large_message
@@ -30,11 +32,15 @@ from tests.support.mocks.large_messages import build_large_message
 MAX_GROWTH = 14
 """The factor by which work may grow for ten times the size. It allows for sorting, but not for quadratic work."""
 
+MAX_ONE_ITEM_GROWTH = 1.2
+"""The same factor for a request that names one item of the cluster."""
+
 SMALL_SIZE = 20
 LARGE_SIZE = 10 * SMALL_SIZE
 
 SUPER_USER = {"authorizer": "standard", "super_users": "User:ANONYMOUS"}
 NO_PERMISSIONS = {"authorizer": "standard"}
+NO_SUPER_USER = {"authorizer": "standard", "allow_everyone_if_no_acl_found": True}
 
 RESOURCE_RECORDS = (
     "TopicRecord",
@@ -73,7 +79,7 @@ class CallCounter:
 
 
 async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nested: bool) -> int:
-    """Count the calls needed to handle one request, format its log line and encode its response."""
+    """Count the calls for a generated request whose arrays have this size."""
     controller = peer.controller
     schemas = controller.schema_set
     body = build_large_message(
@@ -81,6 +87,11 @@ async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nest
     )
     header = RequestHeader(request_api_key=api_key, request_api_version=version)
     context = RequestContext(Request(header, header_version=2, body=body), Client("peer:1", host="10.0.0.1"))
+    return await count_calls_of_request(controller, context)
+
+
+async def count_calls_of_request(controller: Controller, context: RequestContext) -> int:
+    """Count the calls needed to handle one request, format its log line and encode its response."""
     # The timers that the last commit has woken are no work of this request.
     await trio.testing.wait_all_tasks_blocked()
     with CallCounter() as calls:
@@ -88,7 +99,7 @@ async def count_calls(peer: Peer, api_key: int, version: int, size: int, *, nest
         if not isinstance(reply, Reply):
             reply = await reply
         TextFormatter().request_line(created=0, context=context, reply=reply)
-        schemas.encode_response(reply.body, reply.version, correlation_id=7)
+        controller.schema_set.encode_response(reply.body, reply.version, correlation_id=7)
     return calls.count
 
 
@@ -163,3 +174,27 @@ async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object])
             count_calls_at_size = partial(count_calls_in_new_cluster, api_key, version, nested=nested)
             growth[ApiKey(api_key).name, nested] = await measure_growth(count_calls_at_size)
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}
+
+
+@pytest.mark.parametrize("options", [{}, NO_SUPER_USER], ids=["without an authorizer", "with an authorizer"])
+async def test_work_for_one_item_is_independent_of_the_cluster_size(make_mock_cluster, options) -> None:
+    counts_by_size = {}
+    for size in (SMALL_SIZE, LARGE_SIZE):
+        cluster = await make_mock_cluster(nodes="1=4.4", broker_listen="127.0.0.1:0", **options)
+        controller = cluster.cluster.nodes[1].controller
+        peer = Peer(controller)
+        listener = controller.state.raft.broker_state.endpoints[1][0].name
+        for kind, request in iter_filling_requests(size, controller.cluster_id, has_acls=bool(options)):
+            reply = await peer.reply(*request, kind=kind, listener=listener)
+            assert reply.outcome == "NONE", request
+
+        # The first search of a kind builds its index, so only the requests about the second item count.
+        for number in (1, 2):
+            counts_by_size[size] = {
+                title: await count_calls_of_request(
+                    controller, peer.context(*request, kind="broker", listener=listener)
+                )
+                for title, request in build_one_item_requests(number).items()
+            }
+    growth = {title: count / counts_by_size[SMALL_SIZE][title] for title, count in counts_by_size[LARGE_SIZE].items()}
+    assert {title: factor for title, factor in growth.items() if factor > MAX_ONE_ITEM_GROWTH} == {}
