@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import re
 from collections.abc import Mapping
-from functools import cache
+from functools import cache, lru_cache
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, NamedTuple
@@ -269,6 +269,8 @@ REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 """The releases whose controllers register (KIP-919), from the oldest to the newest."""
 
 
+# The mock asks for each item of a request.
+@lru_cache(maxsize=256)
 def is_since(release: str, first: str) -> bool:
     """Return whether ``release`` is ``first`` or a later release."""
     return release_number(release) >= release_number(first)

@@ -39,6 +39,8 @@ if TYPE_CHECKING:
     from kafkaproto.config.definitions import ConfigKey
 
 _LIST_OPERATIONS = (ConfigOperation.APPEND, ConfigOperation.SUBTRACT)
+_TYPES_WITH_DEFINITIONS = (ConfigResourceType.BROKER, ConfigResourceType.TOPIC)
+"""The resource types for which a real controller knows the types of the configs."""
 
 
 @decides_itself(ApiKey.INCREMENTAL_ALTER_CONFIGS, left_out="policies")
@@ -110,8 +112,7 @@ def _validate_changes(changes: Sequence[AlterableConfig]) -> None:
 
 def _check_list_operations(resource: Resource, changes: Sequence[AlterableConfig]) -> None:
     """Raise ``ApiError`` for APPEND or SUBTRACT on a resource whose config types the controller does not know."""
-    # A real controller knows the types of configs only for brokers and topics.
-    if resource.type in (ConfigResourceType.BROKER, ConfigResourceType.TOPIC):
+    if resource.type in _TYPES_WITH_DEFINITIONS:
         return
     last_changes = {change.name: change for change in changes}
     for change in last_changes.values():
@@ -137,7 +138,7 @@ def _compute_new_values(node: NodeState, resource: Resource, changes: Sequence[A
     """Return the value of each changed config after its last operation, with ``None`` for a deleted config."""
     if node.config.configs.validation:
         _validate_changes(changes)
-    current_values = node.pending.configs.get(resource, {})
+    current_values = node.pending.configs.get_values(resource)
     last_changes = {change.name: change for change in changes}
     return {
         name: _apply_change(node, resource, change, current_values.get(name)) for name, change in last_changes.items()

@@ -23,7 +23,7 @@ With ``--config-validation``, the values of brokers are checked as well, and onl
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from kafkaproto.common.constants import (
@@ -69,6 +69,9 @@ Result = tuple[Resource, int, str | None]
 """A resource with its error code and error message."""
 
 
+_SUCCESS = (ErrorCode.NONE, None)
+
+
 class Decision(NamedTuple):
     """The decision on a request that alters configs."""
 
@@ -103,27 +106,22 @@ def build_result(
 
     If the commit fails, every resource gets NOT_CONTROLLER.
     """
-    decision_if_lost = Decision([node.not_controller()] * len(resources))
+    lost_code, lost_message = node.not_controller()
     # An accepted change waits for the commit even without records, since it was compared with uncommitted values.
     is_any_accepted = None in decision.refusals
-    response = respond(_iter_results(resources, decision))
-    response_if_lost = respond(_iter_results(resources, decision_if_lost))
+    response = respond(_list_results(resources, decision))
+    response_if_lost = respond((resource, int(lost_code), lost_message) for resource in resources)
     return ControllerResult(response, decision.batches, waits=is_any_accepted, lost=response_if_lost)
 
 
-def _iter_results(resources: Sequence[Resource], decision: Decision) -> Iterator[Result]:
-    rejections: dict[tuple[Resource, int | None], Rejection | None] = {}
+def _list_results(resources: Sequence[Resource], decision: Decision) -> Collection[Result]:
+    results: dict[Resource | int, Result] = {}
     for index, (resource, rejection) in enumerate(zip(resources, decision.refusals, strict=True)):
-        # Without their indexes, the repeats of a resource share one key and so one result.
-        occurrence = None if resource.type in decision.merged else index
-        rejections[resource, occurrence] = rejection
-
-    for (resource, _), rejection in rejections.items():
-        if rejection is None:
-            yield resource, int(ErrorCode.NONE), None
-        else:
-            code, message = rejection
-            yield resource, int(code), message
+        code, message = rejection or _SUCCESS
+        # The repeats of a resource share one result if they share one key.
+        key = resource if resource.type in decision.merged else index
+        results[key] = resource, int(code), message
+    return results.values()
 
 
 def decide(
@@ -157,12 +155,15 @@ def decide(
         return Decision([node.not_controller()] * len(resources))
 
     records: list[ConfigRecord] = []
+    valid_values: set[Hashable] = set()
     for index in remaining_indexes:
         resource = resources[index]
-        current = node.pending.configs.get(resource, {})
+        current = node.pending.configs.get_values(resource)
         try:
             resource_records = list(_iter_config_records(current, resource, wanted(index)))
             _check_records(node, resource, resource_records, is_forwarded=context.client.forwarded)
+            _check_new_values(node, resource, current, resource_records, valid_values)
+            _check_exists(node, resource)
         except ApiError as error:
             rejections[index] = error.rejection
         else:
@@ -174,7 +175,8 @@ def decide(
     batches: tuple[PendingBatch, ...] = ()
     if records and not validate_only:
         batches = (PendingBatch.data(*records, *clear_elr_records),)
-    merged_types = {resource.type for resource in resources if is_known_type(node, resource)}
+    resources_by_type = {resource.type: resource for resource in resources}
+    merged_types = {resource.type for resource in resources_by_type.values() if is_known_type(node, resource)}
     if loggers is not None:
         # ``loggers`` handles each occurrence of a logger resource separately.
         merged_types.discard(ConfigResourceType.BROKER_LOGGER)
@@ -218,6 +220,8 @@ def check_permission(
     node: NodeState, context: RequestContext, resource: Resource, operation: AclOperation
 ) -> Rejection | None:
     """Return an authorization error if the client may not perform the operation on the resource's configs."""
+    if node.authorizer is None:
+        return None
     acl_resource_type, error_code, noun = _AUTHORIZATIONS.get(resource.type, _CLUSTER_AUTHORIZATION)
     pattern = CLUSTER if acl_resource_type == AclResourceType.CLUSTER else AclPattern(acl_resource_type, resource.name)
     if node.permits(context, operation, pattern):
@@ -233,26 +237,39 @@ def _iter_config_records(current: Mapping[str, str], resource: Resource, values:
 
 
 def _check_records(node: NodeState, resource: Resource, records: Sequence[ConfigRecord], *, is_forwarded: bool) -> None:
-    """Raise ``ApiError`` if the records fail one of the checks 6 to 10 in the module docstring."""
-    is_elr_enabled = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
-    if is_elr_enabled and resource.type == ConfigResourceType.BROKER:
-        _check_min_isr_with_elr(resource, records)
+    """Raise ``ApiError`` if the records fail one of the checks 6 to 8 in the module docstring."""
     if resource.type == ConfigResourceType.BROKER:
+        if node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0:
+            _check_min_isr_with_elr(resource, records)
         check_cordon_change(node, resource, records, is_forwarded=is_forwarded)
     if resource == NO_TOPIC:
         raise ApiError(ErrorCode.INVALID_REQUEST, "topics have no default configs of their own")
     check_name(resource)
 
-    new_configs, changed = _collect_values_to_check(node, resource, records)
-    check_values(node, resource, new_configs, changed)
-    _check_exists(node, resource)
+
+def _check_new_values(
+    node: NodeState,
+    resource: Resource,
+    current: Mapping[str, str],
+    records: Iterable[ConfigRecord],
+    valid_values: set[Hashable],
+) -> None:
+    """Raise ``ApiError`` if the records leave the resource with invalid values.
+
+    A large request usually gives many resources the same values. ``valid_values`` collects those that have passed
+    within one request, so that they are checked once.
+    """
+    new_configs, changed = _collect_values_to_check(node, resource, current, records)
+    key = (resource.type, tuple(new_configs.items()), tuple(changed))
+    if key not in valid_values:
+        check_values(node, resource, new_configs, changed)
+        valid_values.add(key)
 
 
 def _collect_values_to_check(
-    node: NodeState, resource: Resource, records: Iterable[ConfigRecord]
+    node: NodeState, resource: Resource, current: Mapping[str, str], records: Iterable[ConfigRecord]
 ) -> tuple[dict[str, str], dict[str, str]]:
     """Return the resource's configs once the records are applied, and the subset that gets a new value."""
-    current = node.pending.configs.get(resource, {})
     new_configs = dict(current)
     changed: dict[str, str] = {}
     for record in records:
@@ -263,8 +280,9 @@ def _collect_values_to_check(
             changed[record.name] = record.value
     if resource.type == ConfigResourceType.TOPIC and is_since(node.config.release, IGNORES_REMOVED_CONFIGS):
         # A config that Kafka has removed is checked only if the request changes it.
-        for name in REMOVED_TOPIC_CONFIGS.keys() - changed.keys():
-            new_configs.pop(name, None)
+        for name in REMOVED_TOPIC_CONFIGS:
+            if name not in changed:
+                new_configs.pop(name, None)
     return new_configs, changed
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import uuid
 from collections.abc import Callable, Collection, Iterable, Iterator
-from functools import cache, partial
+from functools import cache, lru_cache, partial
 from itertools import islice
 from typing import NamedTuple
 
@@ -93,6 +93,8 @@ class PartitionChanges:
 
         self._is_elr_enabled = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
         self._needs_full_isr = not is_since(node.config.release, _REASSIGNMENT_TOLERATES_LAG)
+        self._metadata_version = node.pending.features.metadata_version or 0
+        self._directory_of = partial(choose_directory, node)
         self._min_isr_of = cache(partial(_find_min_isr, node))
         self.election_of = cache(partial(_find_default_election, node))
         """Returns the default election type for a topic id."""
@@ -103,16 +105,13 @@ class PartitionChanges:
         Returns ``None`` if nothing changes.
         """
         topic_id, partition = found
-        node = self._node
         may_lead = partial(self._may_lead, partition)
-        directory_of = partial(choose_directory, node)
-        min_isr = self._min_isr_of(topic_id)
         uses_elr = self._is_elr_enabled
         if uses_elr and wish.directories:
-            uses_elr = is_since(node.config.release, _DIRECTORY_ASSIGNMENT_KEEPS_ELR)
-        metadata_version = node.pending.features.metadata_version or 0
+            uses_elr = is_since(self._node.config.release, _DIRECTORY_ASSIGNMENT_KEEPS_ELR)
+        min_isr = self._min_isr_of(topic_id)
 
-        context = PartitionContext(may_lead, directory_of, min_isr, uses_elr, metadata_version)
+        context = PartitionContext(may_lead, self._directory_of, min_isr, uses_elr, self._metadata_version)
         return change_builder.build_change_record(
             partition, topic_id, wish, context, needs_full_isr=self._needs_full_isr
         )
@@ -148,9 +147,10 @@ class PartitionChanges:
 def has_online_directory(partition: PartitionRecord, broker_id: int, online: Collection[uuid.UUID]) -> bool:
     """Return whether the broker can read its replica of the partition, given the broker's online directories."""
     # The partition has no directories before JBOD support, so the lists may differ in length.
-    directories = dict(zip(partition.replicas, partition.directories, strict=False))
-    directory = directories.get(broker_id)
-    return directory is None or is_directory_online(directory, online)
+    for replica, directory in zip(partition.replicas, partition.directories, strict=False):
+        if replica == broker_id:
+            return is_directory_online(directory, online)
+    return True
 
 
 def is_directory_online(directory: uuid.UUID, online: Collection[uuid.UUID]) -> bool:
@@ -309,16 +309,20 @@ def _find_min_isr(node: NodeState, topic_id: uuid.UUID) -> int:
     """Return the topic's min.insync.replicas, capped at the number of replicas of its first partition."""
     first_partition = next(iter(node.pending.topics.partitions(topic_id).values()))
     text = _find_dynamic_config(node, topic_id, MIN_INSYNC_REPLICAS) or node.config.configs.min_insync_replicas
+    return min(_parse_min_isr(text), len(first_partition.replicas))
+
+
+# Most topics have the same value.
+@lru_cache(maxsize=16)
+def _parse_min_isr(text: str) -> int:
     min_isr = whole_number(text, bits=32)
-    if min_isr is None:
-        # A controller does not validate the cluster default, so the value may not be a number.
-        min_isr = 1
-    return min(min_isr, len(first_partition.replicas))
+    # A controller does not validate the cluster default, so the value may not be a number.
+    return 1 if min_isr is None else min_isr
 
 
 def _find_dynamic_config(node: NodeState, topic_id: uuid.UUID, name: str) -> str:
     """Return the topic's value of a config, or else the cluster-wide value, or else an empty string."""
     configs = node.pending.configs
     topic = Resource(ConfigResourceType.TOPIC, node.pending.topics[topic_id])
-    cluster_value = configs.get(ALL_BROKERS, {}).get(name, "")
-    return configs.get(topic, {}).get(name, cluster_value)
+    cluster_value = configs.get_values(ALL_BROKERS).get(name, "")
+    return configs.get_values(topic).get(name, cluster_value)
