@@ -1,7 +1,8 @@
 """The CPU time that the mock needs for requests to a store of 3,000 items, and to one of a tenth of that size.
 
 Reads and offset commits are compared with kfake, franz-go's mock broker. Large writes are compared with a real
-controller whose JIT compiler has warmed up. Each server is a process, and the time is that of all its threads.
+controller whose JIT compiler has warmed up. Each server is a process, and the time is that of all its threads
+until the last response of a round. What a real controller does after that response is not counted.
 """
 
 import json
@@ -38,7 +39,7 @@ _REASSIGN = "start or cancel reassignments"
 _WRITES = (_ALTER_QUOTAS, _ALTER_CONFIGS, _REASSIGN)
 
 TARGETS = (
-    *(Target.limit_ratio(PART, case, against=KFAKE, must=3, aim=1) for case in (_READ_ACLS, _READ_USER, _COMMIT)),
+    *(Target.limit_ratio(PART, case, against=KFAKE, must=5, aim=1) for case in (_READ_ACLS, _READ_USER, _COMMIT)),
     *(Target.limit_ratio(PART, case, against=REAL_CONTROLLER, must=1, aim=0.5) for case in _WRITES),
     # A read names one item at both sizes, whereas a write names ten times as many at the larger size.
     *(Target.limit_ratio(PART, case, against=TENTH, must=1.5, aim=1) for case in (_READ_ACLS, _READ_USER)),

@@ -34,14 +34,14 @@ class Election(Enum):
 
 
 class PartitionContext(NamedTuple):
-    """The inputs of a change besides the partition's own state."""
+    """The inputs of a change besides the partition's own state. They are the same for all changes of a batch."""
 
-    may_lead: Callable[[int], bool]
-    """Returns whether a broker is active and the directory of its replica is online."""
+    may_lead: Callable[[PartitionRecord, int], bool]
+    """Returns whether a broker is active and the directory of its replica of the partition is online."""
     directory_of: Callable[[int], uuid.UUID]
     """Returns the directory for a new replica on a broker."""
-    min_isr: int
-    """The topic's min.insync.replicas, or its replication factor if that is lower."""
+    min_isr_of: Callable[[uuid.UUID], int]
+    """Returns a topic's min.insync.replicas, or its replication factor if that is lower."""
     elr: bool
     """Whether eligible leader replicas are enabled."""
     metadata_version: int
@@ -85,7 +85,7 @@ def build_change_record(
     """
     placement = _complete_reassignment(_apply_change(old, wish), needs_full_isr=needs_full_isr)
     isr, replicas, removing, adding = placement
-    elr = _compute_elr(old, isr, wish.crashed, around)
+    elr = _compute_elr(old, topic_id, isr, wish.crashed, around)
     recovery_state = old.leader_recovery_state if wish.recovery_state is None else wish.recovery_state
 
     leader, is_clean = _elect_leader(old, wish.election, placement, elr, around)
@@ -104,21 +104,29 @@ def build_change_record(
         isr = old.isr
 
     # A record that names the leader bumps the leader epoch, which makes brokers reload the partition.
-    replica_removed = not set(old.replicas) <= set(replicas)
+    replica_removed = not set(replicas).issuperset(old.replicas)
     isr_shrink_bumps_epoch = around.metadata_version < KEPT_LEADER_EPOCH_LEVEL and not set(old.isr) <= set(isr)
     bumps_epoch = leader_changed or replica_removed or isr_shrink_bumps_epoch
     recorded_leader = leader if bumps_epoch else None
 
-    new_values: dict[str, object] = {
-        "isr": isr,
-        "replicas": replicas,
-        "removing_replicas": removing,
-        "adding_replicas": adding,
-        "leader_recovery_state": recovery_state,
-        "eligible_leader_replicas": elr,
-        "last_known_elr": _compute_last_known_elr(old, recorded_leader, around),
-    }
-    changes = _select_changed_fields(old, new_values)
+    # Each field is named, since a loop over their names is slow for thousands of partitions.
+    changes: dict[str, object] = {}
+    if isr != old.isr:
+        changes["isr"] = isr
+    if replicas != old.replicas:
+        changes["replicas"] = replicas
+    if removing != old.removing_replicas:
+        changes["removing_replicas"] = removing
+    if adding != old.adding_replicas:
+        changes["adding_replicas"] = adding
+    if recovery_state != old.leader_recovery_state:
+        changes["leader_recovery_state"] = recovery_state
+    # In these two fields, null means the same as an empty list.
+    if elr != (old.eligible_leader_replicas or []):
+        changes["eligible_leader_replicas"] = elr
+    last_known_elr = _compute_last_known_elr(old, recorded_leader, around)
+    if last_known_elr != (old.last_known_elr or []):
+        changes["last_known_elr"] = last_known_elr
     if bumps_epoch:
         changes["leader"] = leader
     supports_directories = around.metadata_version >= DIRECTORY_ASSIGNMENT_LEVEL
@@ -132,21 +140,12 @@ def build_change_record(
     return PartitionChangeRecord(topic_id=topic_id, partition_id=old.partition_id, **changes)  # type: ignore[arg-type]
 
 
-def _select_changed_fields(old: PartitionRecord, new_values: Mapping[str, object]) -> dict[str, object]:
-    """Return the new values that differ from the partition's fields of the same names."""
-    changes: dict[str, object] = {}
-    for name, value in new_values.items():
-        old_value = getattr(old, name)
-        # A null list in the old record means the same as an empty list.
-        if value != old_value and (value or old_value):
-            changes[name] = value
-    return changes
-
-
 def reassign(old: PartitionRecord, target: Sequence[int]) -> PartitionChange:
     """Return the change that starts a reassignment. Old replicas stay until the new ones are in sync."""
-    removing = sorted(set(old.replicas) - set(target))
-    adding = sorted(set(target) - set(old.replicas))
+    old_ids = set(old.replicas)
+    target_ids = set(target)
+    removing = sorted(old_ids - target_ids)
+    adding = sorted(target_ids - old_ids)
     # As in Kafka, an empty list does not replace the list of an earlier reassignment.
     return PartitionChange(replicas=[*target, *removing], removing=removing or None, adding=adding or None)
 
@@ -184,9 +183,12 @@ def _complete_reassignment(placement: _Placement, *, needs_full_isr: bool) -> _P
     if not removing and not adding:
         return placement
 
+    must_be_in_sync = set(adding)
+    if not must_be_in_sync.issubset(isr):
+        return placement
+
     final_isr = [replica for replica in isr if replica not in removing]
     final_replicas = [replica for replica in replicas if replica not in removing]
-    must_be_in_sync = set(adding)
     if needs_full_isr or len(adding) < len(removing):
         must_be_in_sync.update(final_replicas)
     if final_isr and final_replicas and must_be_in_sync <= set(final_isr):
@@ -194,14 +196,18 @@ def _complete_reassignment(placement: _Placement, *, needs_full_isr: bool) -> _P
     return placement
 
 
-def _compute_elr(old: PartitionRecord, isr: Sequence[int], crashed: int | None, context: PartitionContext) -> list[int]:
+def _compute_elr(
+    old: PartitionRecord, topic_id: uuid.UUID, isr: Sequence[int], crashed: int | None, context: PartitionContext
+) -> list[int]:
     """Return the eligible leader replicas: those that have left the ISR but still have all committed records.
 
     There are such replicas only while the ISR is smaller than min.insync.replicas.
     """
-    if not context.elr or len(isr) >= context.min_isr:
-        return []
     old_elr = old.eligible_leader_replicas or ()
+    # Most changes keep the ISR, and so need no config.
+    has_no_candidates = not old_elr and isr == old.isr
+    if not context.elr or has_no_candidates or len(isr) >= context.min_isr_of(topic_id):
+        return []
     return sorted({*old.isr, *old_elr} - {*isr, crashed})
 
 
@@ -213,7 +219,7 @@ def _elect_leader(
     complete_replicas = placement.isr or elr
     preferred = replicas[:1] if election is Election.PREFERRED else ()
     for replica in (*preferred, old.leader, *replicas):
-        if replica in complete_replicas and context.may_lead(replica):
+        if replica in complete_replicas and context.may_lead(old, replica):
             return replica, True
 
     # If both the ISR and the ELR are empty, the last leader may return, although it may have lost records.
@@ -221,12 +227,12 @@ def _elect_leader(
     if context.elr and not complete_replicas and len(last_known_elr) == 1:
         last_leader = last_known_elr[0]
         # After a cancelled reassignment it may no longer be a replica. A real controller then fails and resigns.
-        if last_leader in replicas and context.may_lead(last_leader):
+        if last_leader in replicas and context.may_lead(old, last_leader):
             return last_leader, False
 
     if election is Election.UNCLEAN:
         for replica in replicas:
-            if context.may_lead(replica):
+            if context.may_lead(old, replica):
                 return replica, False
     return NO_LEADER, True
 
@@ -251,9 +257,5 @@ def _reassign_directories(
     old_directories = old.directories or [ZERO_UUID] * len(old.replicas)
     assigned = dict(zip(old.replicas, old_directories, strict=True))
     assigned.update(reported)
-    for replica in replicas:
-        if replica not in assigned:
-            assigned[replica] = context.directory_of(replica)
-
-    directories = [assigned[replica] for replica in replicas]
+    directories = [assigned[replica] if replica in assigned else context.directory_of(replica) for replica in replicas]
     return None if directories == old_directories else directories

@@ -7,8 +7,8 @@ before that batch.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Callable, Collection, Iterable, Iterator
-from functools import cache, lru_cache, partial
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
+from functools import cache, partial
 from itertools import islice
 from typing import NamedTuple
 
@@ -84,18 +84,21 @@ class PartitionChanges:
         else:
             self._leaving_ids = gone or ()
 
-        self._online_directories: dict[int, frozenset[uuid.UUID]] = {}
-        """The directories of each broker that can lead. A broker that registered before JBOD support has none."""
+        online_directories: dict[int, frozenset[uuid.UUID]] = {}
         for broker in node.pending.brokers.values():
             is_active = broker.active or broker.broker_id == back
             if is_active and broker.broker_id not in self._leaving_ids:
-                self._online_directories[broker.broker_id] = frozenset(broker.log_dirs)
+                online_directories[broker.broker_id] = frozenset(broker.log_dirs)
 
         self._is_elr_enabled = node.pending.features.get(ELIGIBLE_LEADER_REPLICAS_VERSION, 0) > 0
         self._needs_full_isr = not is_since(node.config.release, _REASSIGNMENT_TOLERATES_LAG)
-        self._metadata_version = node.pending.features.metadata_version or 0
-        self._directory_of = partial(choose_directory, node)
-        self._min_isr_of = cache(partial(_find_min_isr, node))
+        self._context = PartitionContext(
+            may_lead=partial(_may_lead, online_directories),
+            directory_of=partial(choose_directory, node),
+            min_isr_of=cache(partial(_find_min_isr, node)),
+            elr=self._is_elr_enabled,
+            metadata_version=node.pending.features.metadata_version or 0,
+        )
         self.election_of = cache(partial(_find_default_election, node))
         """Returns the default election type for a topic id."""
 
@@ -105,13 +108,9 @@ class PartitionChanges:
         Returns ``None`` if nothing changes.
         """
         topic_id, partition = found
-        may_lead = partial(self._may_lead, partition)
-        uses_elr = self._is_elr_enabled
-        if uses_elr and wish.directories:
-            uses_elr = is_since(self._node.config.release, _DIRECTORY_ASSIGNMENT_KEEPS_ELR)
-        min_isr = self._min_isr_of(topic_id)
-
-        context = PartitionContext(may_lead, self._directory_of, min_isr, uses_elr, self._metadata_version)
+        context = self._context
+        if wish.directories and not is_since(self._node.config.release, _DIRECTORY_ASSIGNMENT_KEEPS_ELR):
+            context = context._replace(elr=False)
         return change_builder.build_change_record(
             partition, topic_id, wish, context, needs_full_isr=self._needs_full_isr
         )
@@ -139,9 +138,16 @@ class PartitionChanges:
                 records.append(record)
         return records
 
-    def _may_lead(self, partition: PartitionRecord, broker_id: int) -> bool:
-        online = self._online_directories.get(broker_id)
-        return online is not None and has_online_directory(partition, broker_id, online)
+
+def _may_lead(
+    online_directories: Mapping[int, frozenset[uuid.UUID]], partition: PartitionRecord, broker_id: int
+) -> bool:
+    """Return whether a broker may lead the partition, given the directories of each broker that can lead any.
+
+    A broker that registered before JBOD support has no directories.
+    """
+    online = online_directories.get(broker_id)
+    return online is not None and has_online_directory(partition, broker_id, online)
 
 
 def has_online_directory(partition: PartitionRecord, broker_id: int, online: Collection[uuid.UUID]) -> bool:
@@ -309,15 +315,11 @@ def _find_min_isr(node: NodeState, topic_id: uuid.UUID) -> int:
     """Return the topic's min.insync.replicas, capped at the number of replicas of its first partition."""
     first_partition = next(iter(node.pending.topics.partitions(topic_id).values()))
     text = _find_dynamic_config(node, topic_id, MIN_INSYNC_REPLICAS) or node.config.configs.min_insync_replicas
-    return min(_parse_min_isr(text), len(first_partition.replicas))
-
-
-# Most topics have the same value.
-@lru_cache(maxsize=16)
-def _parse_min_isr(text: str) -> int:
     min_isr = whole_number(text, bits=32)
-    # A controller does not validate the cluster default, so the value may not be a number.
-    return 1 if min_isr is None else min_isr
+    if min_isr is None:
+        # A controller does not validate the cluster default, so the value may not be a number.
+        min_isr = 1
+    return min(min_isr, len(first_partition.replicas))
 
 
 def _find_dynamic_config(node: NodeState, topic_id: uuid.UUID, name: str) -> str:

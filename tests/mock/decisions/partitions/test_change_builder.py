@@ -47,9 +47,9 @@ def build_context(
 ) -> PartitionContext:
     """Build a context with these live brokers. A new replica gets the directory whose id equals its broker's."""
     return PartitionContext(
-        may_lead=lambda broker_id: broker_id in alive,
+        may_lead=lambda _, broker_id: broker_id in alive,
         directory_of=lambda broker_id: uuid.UUID(int=broker_id),
-        min_isr=min_isr,
+        min_isr_of=lambda _: min_isr,
         elr=elr,
         metadata_version=level,
     )
