@@ -168,35 +168,34 @@ def format_record(record: Struct) -> str:
 
 
 def _format_fields(struct: Struct) -> str:
-    hidden_fields = _find_hidden_fields(struct)
+    find_placeholders = _build_secret_finder(type(struct))  # type: ignore[arg-type]  # a class is hashable
+    placeholders = find_placeholders(struct) if find_placeholders else {}
     fields = []
     for name in struct.FIELDS:
         value = getattr(struct, name)
-        if name in hidden_fields:
-            fields.append(f"{name}={hidden_fields[name]}")
-        elif type(value) is int:
-            # Most fields are numbers, and this saves a call for each.
-            fields.append(f"{name}={value}")
-        else:
-            fields.append(f"{name}={_format_value(value)}")
+        if name in placeholders:
+            value = placeholders[name]
+        elif value is None:
+            value = "null"
+        # Most fields are numbers or plain text, and this saves a call for each.
+        elif type(value) is not int and not (type(value) is str and value and value.isprintable()):
+            value = _format_value(value)
+        fields.append(f"{name}={value}")
     return ", ".join(fields)
 
 
-def _find_hidden_fields(struct: Struct) -> Mapping[str, str]:
-    """Return the placeholder for each secret field of a struct, by field name."""
-    if not _may_have_secrets(type(struct).__name__):
-        return {}
-    from kafkaproto.config.secrets import HIDDEN, is_hidden
-
-    return {name: HIDDEN for name in struct.FIELDS if is_hidden(struct, name)}
-
-
 @lru_cache(maxsize=1024)
-def _may_have_secrets(struct_name: str) -> bool:
+def _build_secret_finder(struct_class: type[Struct]) -> Callable[[Struct], Mapping[str, str]] | None:
+    """Return a function that gives the placeholder of each secret field by name, or ``None`` if there can be none."""
     # Imported lazily, to keep start-up fast.
-    from kafkaproto.schema.secrets import may_be_in
+    from kafkaproto.schema.secrets import HIDDEN, may_hide_alone
 
-    return may_be_in(struct_name)
+    names = [name for name in struct_class.FIELDS if may_hide_alone(struct_class.__name__, name)]
+    if not names:
+        return None
+    from kafkaproto.config.secrets import is_hidden
+
+    return lambda struct: {name: HIDDEN for name in names if is_hidden(struct, name)}
 
 
 _format_uuid = lru_cache(maxsize=64)(uuid_to_text)
