@@ -36,7 +36,7 @@ class Server:
     """A server process that has just printed its ready line, a JSON object with its addresses."""
 
     def __init__(self, pid, ready_line):
-        self._pid = pid
+        self.pid = pid
         self._addresses = json.loads(ready_line)
         self.startup_cpu_ms = self._read_cpu_ms()
 
@@ -81,7 +81,7 @@ class Server:
         return max(probing.result())
 
     def read_peak_memory_mb(self):
-        status = Path(f"/proc/{self._pid}/status").read_text()
+        status = Path(f"/proc/{self.pid}/status").read_text()
         (peak_kib,) = re.findall(r"VmHWM:\s+(\d+) kB", status)
         return int(peak_kib) * 1024 / 10**6
 
@@ -96,7 +96,7 @@ class Server:
 
     def _read_cpu_ms(self):
         # Python lacks clock_getcpuclockid(3), which puts the inverted pid above three bits for the clock's type.
-        clock_id = (~self._pid << 3) | _CPUCLOCK_SCHED
+        clock_id = (~self.pid << 3) | _CPUCLOCK_SCHED
         return time.clock_gettime(clock_id) * 1000
 
 
