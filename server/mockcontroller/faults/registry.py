@@ -55,6 +55,7 @@ class FaultRegistry(Mapping[int, Fault]):
         self._on_change = changed
         self._on_hit = hit
         self._by_id: dict[int, Fault] = {}
+        self._forwarding_ids: set[int] = set()
         self._failed: list[Fault] = []
 
     def __getitem__(self, fault_id: int) -> Fault:
@@ -66,6 +67,11 @@ class FaultRegistry(Mapping[int, Fault]):
     def __len__(self) -> int:
         return len(self._by_id)
 
+    @property
+    def hits_forwarding(self) -> bool:
+        """Whether any fault may match a request that a mock broker forwards to another node."""
+        return bool(self._forwarding_ids)
+
     def add(self, fault: Fault) -> None:
         """Activate the fault. Raises `OptionError` if it names an unknown node."""
         check_nodes(fault.parameters, self._node_ids)
@@ -73,6 +79,7 @@ class FaultRegistry(Mapping[int, Fault]):
 
         def unregister() -> None:
             if self._by_id.pop(fault.id, None) is not None:
+                self._forwarding_ids.discard(fault.id)
                 self._on_change()
 
         fault.on_hit = self._on_hit
@@ -80,6 +87,8 @@ class FaultRegistry(Mapping[int, Fault]):
         if not fault["optional"]:
             fault.on_failure = lambda: self._failed.append(fault)
         self._by_id[fault.id] = fault
+        if Route.FROM_OTHER_NODE.admits(fault):
+            self._forwarding_ids.add(fault.id)
         self._on_change()
 
     def find_due_fault(self, request: ReceivedRequest, *, lag: bool = False) -> Fault | None:

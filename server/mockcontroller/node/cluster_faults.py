@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING, Any
 from kafkaproto.common.uuids import uuid_from_text
 from mockcontroller.faults.fault import Fault
 from mockcontroller.faults.registry import FaultRegistry
-from mockcontroller.faults.routes import Route
 
 if TYPE_CHECKING:
     from mockcontroller.faults.forwarding import ForwardingInjector
@@ -74,7 +73,7 @@ class MockFaults(ClusterFaults):
     def route_requests(self) -> None:
         """Route each node's requests through an injector if there are faults, and directly to its handler if not."""
         cluster = self._cluster
-        hits_forwarding = any(map(Route.FROM_OTHER_NODE.admits, self.registry.values()))
+        hits_forwarding = self.registry.hits_forwarding
         cluster.raft.broker_state.intercept_forwarding = self._forwarding_injector.answer if hits_forwarding else None
         for node in cluster.nodes.values():
             if not self.registry:
