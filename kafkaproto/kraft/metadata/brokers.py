@@ -15,7 +15,7 @@ from functools import cache
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from kafkaproto.kraft.metadata.address_redaction import LEFT_OUT_HOST, MoveAddress, leave_address_out, redact_config
-from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange
+from kafkaproto.kraft.metadata.registrations import Endpoint, FeatureRange, read_feature_ranges
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.protocol.levels import CORDONED_LOG_DIRS_LEVEL, DIRECTORY_ASSIGNMENT_LEVEL
 
@@ -86,10 +86,7 @@ class BrokerRegistration(NamedTuple):
             Endpoint(endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol)
             for endpoint in record.end_points
         )
-        features = tuple(
-            FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
-            for feature in record.features
-        )
+        features = read_feature_ranges(record.features)
         cordoned_log_dirs = None if record.cordoned_log_dirs is None else tuple(record.cordoned_log_dirs)
         # Only the record class of the static configs overlay has this field.
         static_configs = tuple((config.name, config.value) for config in getattr(record, "static_configs", ()))

@@ -7,12 +7,15 @@ in Kafka, unknown tags are dropped.
 from __future__ import annotations
 
 import uuid
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
+from functools import lru_cache
+from operator import attrgetter
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 
 from kafkaproto.kraft.metadata.address_redaction import MoveAddress, leave_address_out
 from kafkaproto.kraft.metadata.section import ImageSection
 from kafkaproto.messages import RegisterControllerRecord
+from kafkaproto.messages.base import Struct
 from kafkaproto.messages.register_controller_record import ControllerEndpoint, ControllerFeature
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 
@@ -45,6 +48,20 @@ class FeatureRange(NamedTuple):
     highest: int
 
 
+_get_range_fields = attrgetter("name", "min_supported_version", "max_supported_version")
+
+
+def read_feature_ranges(features: Iterable[Struct]) -> tuple[FeatureRange, ...]:
+    """Return the ranges of the features in a controller's or a broker's registration record."""
+    return _build_feature_ranges(tuple(map(_get_range_fields, features)))
+
+
+# Cached, since all nodes of a release have the same ranges, and each node replays the registration of each other.
+@lru_cache(maxsize=32)
+def _build_feature_ranges(fields: tuple[tuple[str, int, int], ...]) -> tuple[FeatureRange, ...]:
+    return tuple(map(FeatureRange._make, fields))
+
+
 class ControllerRegistration(NamedTuple):
     """The registered state of one controller. ``features`` keeps the order of the record, and any repeated names."""
 
@@ -65,10 +82,7 @@ class ControllerRegistration(NamedTuple):
                 Endpoint(endpoint.name, endpoint.host, endpoint.port, endpoint.security_protocol)
                 for endpoint in record.end_points
             ),
-            features=tuple(
-                FeatureRange(feature.name, feature.min_supported_version, feature.max_supported_version)
-                for feature in record.features
-            ),
+            features=read_feature_ranges(record.features),
         )
 
     def record(self) -> RegisterControllerRecord:

@@ -187,6 +187,7 @@ class CommitPipeline:
         self._replay_until(high_watermark, self._state.committed)
 
         if self._state.committed.end_offset > previous_end_offset:
+            self._state.raft.newest_image = self._state.committed
             self._state.raft.record_commit(self._state.committed.end_offset)
             if self._committer is not None:
                 self._keep_high_watermark()

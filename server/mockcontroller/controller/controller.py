@@ -112,9 +112,10 @@ class Controller:
             ask=ask,
             raft=raft or Raft(),
         )
-        if raft is not None and raft.image is not None:
-            self._state.committed = raft.image.clone()
-            self._state.pending = raft.image.clone()
+        image = self._state.raft.newest_image or self._state.raft.image
+        if image is not None:
+            self._state.committed = image.clone()
+            self._state.pending = image.clone()
 
         self._queue = EventQueue()
         self._pipeline = CommitPipeline(self._state, self._queue)

@@ -430,6 +430,8 @@ def ids_of(values: str | Iterable[int], option: str) -> tuple[int, ...]:
 
 def _strip_address(entry: str) -> str:
     """Return the id of a valid ``ID@HOST:PORT``. Any other entry is returned unchanged, to be parsed as an id."""
+    if "@" not in entry:
+        return entry
     try:
         node_id, _ = parse_voter(entry)
     except ValueError:

@@ -82,7 +82,7 @@ class Raft:
     """The consensus state that the local nodes of one quorum share, and the elections among them.
 
     ``high_watermark`` is the offset after the last committed record, and ``epoch`` the last epoch that began.
-    ``image`` is each member's initial image. ``snapshots`` is the snapshot directory, or the image from which a
+    ``image`` is the first member's initial image. ``snapshots`` is the snapshot directory, or the image from which a
     snapshot is written on demand. ``directories`` has the id of each node's metadata directory, by node id.
     """
 
@@ -100,6 +100,8 @@ class Raft:
     ) -> None:
         self.log = InMemoryLog() if log is None else log
         self.image = image
+        self.newest_image: Image | None = None
+        """The committed image of the node that committed last. A starting node copies it, to replay only the rest."""
         self.epoch = epoch
         self.first_epoch = first_epoch
         """The first epoch of this log. A node with records of an earlier epoch has them from a log that was lost."""
