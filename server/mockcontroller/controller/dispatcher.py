@@ -4,7 +4,7 @@ It runs in the controller's task, or in another task while the controller's is i
 
 An exception in a handler becomes UNKNOWN_SERVER_ERROR, as in Kafka, but the timeout of a constraint's pattern becomes
 INVALID_CONFIG. If even that response cannot be built, the exception goes to the request's connection, and never to the
-controller's task.
+controller's task. So does `ResponseTooLargeError`, which closes that connection.
 
 The module is imported at the first request, to keep handlers and error codes out of start-up.
 """
@@ -32,6 +32,7 @@ from mockcontroller.decisions.results import (
 )
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import FaultyResponse, Reply, RequestContext
+from mockcontroller.exchange.response_limit import ResponseTooLargeError
 from mockcontroller.handlers.registry import HANDLERS, WriteHandler, handler_of
 from mockcontroller.handlers.unserved import unserved
 from mockcontroller.state.raft import NotLeaderError
@@ -165,7 +166,9 @@ class RequestDispatcher:
         return self._write(result, context, promise)
 
     def _report_exception(self, context: RequestContext, error: Exception) -> Reply:
-        """Log an exception that has ended a request, and return the error response."""
+        """Log an exception that has ended a request, and return the error response. Raises it if none is due."""
+        if isinstance(error, ResponseTooLargeError):
+            raise error
         # Imported only here, since most nodes never load a config rule.
         from kafkaproto.config.validators import PatternTimeoutError
 

@@ -124,6 +124,7 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
+    * ``max_response_bytes`` N: largest response of a mock node
     * ``max_connections`` N: maximum open connections
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
     * ``seed`` N: seed for random values
@@ -220,6 +221,7 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
+    * ``max_response_bytes`` N: largest response of a mock node
     * ``max_connections`` N: maximum open connections
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
     * ``seed`` N: seed for random values

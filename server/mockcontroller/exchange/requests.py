@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.exchange.error_summary import summarize_errors
+from mockcontroller.options.table import default_of
 
 if TYPE_CHECKING:
     import trio
@@ -42,6 +43,7 @@ class Client(NamedTuple):
     * ``principal`` is a string such as ``User:alice``, or ``User:ANONYMOUS`` on PLAINTEXT.
     * ``forwarded`` is set if a broker sent the request on the client's behalf.
     * ``proxied`` is set if the listener is a proxy in front of a real broker.
+    * ``max_response_bytes`` is the listener's limit on a response.
     """
 
     peer: str
@@ -51,6 +53,7 @@ class Client(NamedTuple):
     forwarded: bool = False
     kind: ListenerKind = "controller"
     proxied: bool = False
+    max_response_bytes: int = default_of("max_response_bytes")
 
 
 def format_api(key: int) -> str:

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, TypeVar
 
 import trio
 
+from mockcontroller.exchange.response_limit import ResponseTooLargeError
+
 if TYPE_CHECKING:
     from mockcontroller.faults.fault import Fault
 
@@ -25,7 +27,7 @@ def attribute_failure(fault: Fault) -> Iterator[None]:
             cause = cause.exceptions[0]
         # A test may stop a node or a broker while a fault handles one of its requests.
         is_responder_gone = isinstance(cause, trio.BrokenResourceError | trio.ClosedResourceError)
-        if not is_responder_gone:
+        if not is_responder_gone and not isinstance(cause, ResponseTooLargeError):
             fault.fail(f"{type(cause).__name__}: {cause}")
         raise
 

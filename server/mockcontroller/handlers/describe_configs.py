@@ -44,6 +44,7 @@ from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
@@ -123,7 +124,20 @@ def describe_configs(node: NodeState, context: RequestContext) -> ReadResult | D
 
     if len(request.resources) <= _MAX_RESOURCES_AT_ONCE:
         return respond(node, list(results))
-    return DeferredResult(lambda: collect_paced(results), respond)
+    budget = ResponseBudget(node.schema_set, context)
+    return DeferredResult(lambda: collect_paced(_count_configs(results, budget)), respond)
+
+
+def _count_configs(results: Iterator[DescribeConfigsResult], budget: ResponseBudget) -> Iterator[DescribeConfigsResult]:
+    """Yield each result once its configs are within the budget. The caller must keep the results."""
+    list_ids: set[int] = set()
+    for result in results:
+        if id(result.configs) in list_ids:
+            budget.add_shared(result.configs)
+        else:
+            list_ids.add(id(result.configs))
+            budget.add(result.configs)
+        yield result
 
 
 def _describe_resources(

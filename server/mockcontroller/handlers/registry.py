@@ -31,6 +31,8 @@ Each decorator takes the API key, and optionally:
 * ``left_out``: the behaviour of a real controller that the mock omits for this API, for ``docs/reference/requests.md``.
 * ``listener``: ``"controller"`` (the default) or ``"broker"``. Forwarded APIs need no broker handler.
 
+If a request can multiply its response, its handler counts the results with ``exchange/response_limit.py``.
+
 ``data_plane`` rejects the APIs that need records, group members or transactions. ``unserved`` handles the rest.
 """
 

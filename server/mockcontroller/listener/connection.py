@@ -29,6 +29,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.error_messages import fit_error_messages
 from mockcontroller.exchange.requests import format_api
+from mockcontroller.exchange.response_limit import ResponseTooLargeError
 from mockcontroller.options.table import default_of
 
 if TYPE_CHECKING:
@@ -108,6 +109,7 @@ class Connection:
     * ``check_of`` returns an API key's request check, if any. A request that fails the check closes the connection.
     * ``explain_missing`` returns why ``gate`` lacks an API key and version, if the log should say so.
     * ``max_frame`` is the largest frame in bytes, without its length prefix. It may be changed at any time.
+    * ``max_response`` is the largest response in bytes, also without its length prefix.
 
     ``gate`` and ``check_of`` are consulted once per API key and version.
     """
@@ -119,6 +121,7 @@ class Connection:
         "_decoders",
         "_explain_missing",
         "_get_check",
+        "_max_response",
         "_position",
         "_received_eof",
         "_schema_set",
@@ -136,12 +139,14 @@ class Connection:
         check_of: Callable[[int], RequestCheck | None] = lambda _: None,
         explain_missing: Callable[[int, int], str | None] = lambda _key, _version: None,
         max_frame: int = default_of("max_frame_bytes"),
+        max_response: int = default_of("max_response_bytes"),
     ) -> None:
         self._schema_set = schema_set
         self._supported_versions = gate
         self._get_check = check_of
         self._explain_missing = explain_missing
         self.max_frame = max_frame
+        self._max_response = max_response
         # A received chunk of complete frames is sliced directly. If a frame is incomplete, the buffer becomes a
         # bytearray, and the next chunks are appended to it.
         self._buffer: bytes | bytearray = b""
@@ -271,7 +276,8 @@ class Connection:
         """Encode the response to the current request.
 
         ``version`` is the request's, or 0 for an unsupported ApiVersions version. After EncodeError or
-        UnsupportedVersionError the request still needs a response. Raises LocalProtocolError if there is no request.
+        UnsupportedVersionError the request still needs a response. Raises LocalProtocolError if there is no request,
+        and `ResponseTooLargeError` if the response exceeds the limit.
         """
         if self._state is not _MUTED:
             raise LocalProtocolError("no request awaits a response")
@@ -281,6 +287,8 @@ class Connection:
             # Searching only after a failure keeps other responses fast.
             fit_error_messages(body)
             data = self._schema_set.encode_response(body, version, correlation_id=self._correlation_id)
+        if len(data) - _LENGTH_BYTES > self._max_response:
+            raise ResponseTooLargeError(body.NAME, self._max_response)
         self._state = _READING
         self.unsupported_version = False
         return data

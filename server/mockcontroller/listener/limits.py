@@ -25,6 +25,8 @@ class Limits:
 
     * ``max_frame_bytes`` is the size of the largest request, without its four length bytes. If a client announces a
       larger request, its connection is closed.
+    * ``max_response_bytes`` is the size of the largest response, also without its length bytes. The connection is
+      closed in place of a larger response.
     * ``max_connections`` may be open at the same time, over all listeners. At the limit, a new connection evicts the
       oldest connection that has sent no request, or else one whose client has gone while a request is pending or the
       connection is muted. If there is neither, it is closed as soon as it is accepted.
@@ -38,6 +40,7 @@ class Limits:
         self,
         *,
         max_frame_bytes: int = default_of("max_frame_bytes"),
+        max_response_bytes: int = default_of("max_response_bytes"),
         max_connections: int = default_of("max_connections"),
         idle_timeout: float = default_of("idle_timeout_ms") / 1000,
         admission_timeout: float = 10.0,
@@ -45,6 +48,8 @@ class Limits:
     ) -> None:
         if not 1 <= max_frame_bytes <= _INT32_MAX:
             raise OptionError(f"the largest frame must have 1 to {_INT32_MAX} bytes, not {max_frame_bytes}")
+        if not 1 <= max_response_bytes <= _INT32_MAX:
+            raise OptionError(f"the largest response must have 1 to {_INT32_MAX} bytes, not {max_response_bytes}")
         if max_connections < 1:
             raise OptionError(f"at least 1 connection must be allowed, not {max_connections}")
         # The comparisons are negated so that they also reject NaN.
@@ -56,6 +61,7 @@ class Limits:
             raise OptionError(f"the shutdown grace period cannot be negative: {stop_grace}")
 
         self.max_frame_bytes = max_frame_bytes
+        self.max_response_bytes = max_response_bytes
         self.max_connections = max_connections
         self.idle_timeout = idle_timeout
         self.admission_timeout = admission_timeout

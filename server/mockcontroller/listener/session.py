@@ -39,6 +39,7 @@ from kafkaproto.common.constants import ANONYMOUS
 from kafkaproto.kraft.controller_rules.acl_hosts import client_host
 from kafkaproto.protocol.frames import Request
 from mockcontroller.exchange.requests import Client, FaultyResponse, Reply, RequestContext
+from mockcontroller.exchange.response_limit import ResponseTooLargeError
 from mockcontroller.listener.abandoned_sockets import get_waiting_sessions
 from mockcontroller.listener.connection import NEED_DATA, Closed, Connection
 from mockcontroller.listener.departed_peers import has_peer_closed
@@ -111,7 +112,9 @@ class ClientSession:
         self._admission_timeout = limits.admission_timeout
         self._stream = stream
         self._idle_timeout = limits.idle_timeout
-        self._client = Client(peer, client_host(peer), listener.name, kind=listener.kind)
+        self._client = Client(
+            peer, client_host(peer), listener.name, kind=listener.kind, max_response_bytes=limits.max_response_bytes
+        )
         self._on_request = on_request
         self._connection = Connection(
             controller.schema_set,
@@ -119,6 +122,7 @@ class ClientSession:
             check_of=lambda key: controller.check_of(key, listener.kind),
             explain_missing=lambda key, version: controller.explain_missing_version(listener.kind, key, version),
             max_frame=limits.max_frame_bytes,
+            max_response=limits.max_response_bytes,
         )
         self._responses = ResponseQueue(stream)
         self._cancel_scope = trio.CancelScope()
@@ -323,6 +327,8 @@ class ClientSession:
         self._begin_wait()
         try:
             reply = await pending
+        except ResponseTooLargeError as error:
+            return Closed(str(error))
         except Exception as error:
             return self._log_failure(error)
         finally:
@@ -344,7 +350,10 @@ class ClientSession:
         if log is not None:
             log(context, reply)
 
-        data = reply.spoil(self._connection.send_response(reply.body, reply.version))
+        try:
+            data = reply.spoil(self._connection.send_response(reply.body, reply.version))
+        except ResponseTooLargeError as error:
+            return Closed(str(error))
         self._responses.gathered.append(data)
         self._responses.room -= len(data)
 
@@ -429,6 +438,10 @@ class ClientSession:
 
                 if free_bytes <= 0 or trio.current_time() >= self._turn_deadline:
                     break
+        except ResponseTooLargeError as error:
+            if context is not None and context.on_response is not None:
+                context.on_response(None)
+            return Closed(str(error))
         except Exception as error:
             return self._log_failure(error)
         finally:

@@ -330,6 +330,7 @@ def _select_node_options(options: Mapping[str, Any]) -> dict[str, Any]:
 def _build_limits(options: Mapping[str, Any]) -> Limits:
     return Limits(
         max_frame_bytes=get_or_default(options, "max_frame_bytes"),
+        max_response_bytes=get_or_default(options, "max_response_bytes"),
         max_connections=get_or_default(options, "max_connections"),
         idle_timeout=get_or_default(options, "idle_timeout_ms") / 1000,
     )

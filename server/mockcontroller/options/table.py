@@ -590,6 +590,12 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             mock_only=_NO_LIMIT,
         ),
         Option(
+            "max_response_bytes", "N",
+            "largest response of a mock node; for a larger one it closes the connection, and logs why",
+            NUMBER, scope=Scope.SERVER, default=268_435_456,
+            mock_only=_NO_LIMIT,
+        ),
+        Option(
             "max_connections", "N",
             "maximum open connections; at the limit the oldest one that has sent no request is closed, or else one "
             "whose client has gone, or else the new one",

@@ -28,6 +28,7 @@ class ServerOptions(TypedDict, total=False):
     killed: str | Iterable[int]
     fault: str | Mapping[str, object] | Iterable[str | Mapping[str, object]]
     max_frame_bytes: int
+    max_response_bytes: int
     max_connections: int
     idle_timeout_ms: int
     seed: int

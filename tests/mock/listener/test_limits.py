@@ -62,6 +62,8 @@ async def test_oldest_silent_client_is_evicted_at_the_limit(nursery: trio.Nurser
     [
         {"max_frame_bytes": 0},
         {"max_frame_bytes": 2**31},
+        {"max_response_bytes": 0},
+        {"max_response_bytes": 2**31},
         {"max_connections": 0},
         {"idle_timeout": 0},
         {"idle_timeout": float("nan")},
