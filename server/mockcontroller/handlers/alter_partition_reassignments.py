@@ -43,6 +43,7 @@ from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import build_timeout_response
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
@@ -78,6 +79,7 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
     )
     records: list[Message] = []
     has_excess = False
+    budget = ResponseBudget(node.schema_set, context)
     for topic in request.topics:
         results = []
         for requested in topic.partitions:
@@ -87,6 +89,8 @@ def alter_partition_reassignments(node: NodeState, context: RequestContext) -> C
             except ApiError as error:
                 result.error_code = int(error.code)
                 result.error_message = error.text
+                # The message may quote the topic's name.
+                budget.add([result])
             else:
                 if record is not None and len(records) < RECORDS_MAX:
                     records.append(record)

@@ -28,6 +28,7 @@ from mockcontroller.decisions import acl_codes
 from mockcontroller.decisions.results import ControllerResult
 from mockcontroller.exchange.errors import error_response
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import decides_itself
 from mockcontroller.state.node import NodeState
 
@@ -51,6 +52,8 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
     results = []
     # Keyed by id, since several filters may match the same ACL.
     removals: dict[uuid.UUID, RemoveAccessControlEntryRecord] = {}
+    budget = ResponseBudget(node.schema_set, context)
+    results_by_filter: dict[AclFilter, DeleteAclsFilterResult] = {}
     for requested_filter in request.filters:
         acl_filter = acl_codes.parse_filter(node, requested_filter)
         filter_error = _check_filter(acl_filter)
@@ -58,7 +61,13 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
             results.append(DeleteAclsFilterResult(error_code=ErrorCode.INVALID_REQUEST, error_message=filter_error))
             continue
 
-        result = DeleteAclsFilterResult(error_message=None)
+        if acl_filter in results_by_filter and len(removals) < RECORDS_MAX:
+            # A repeated filter shares its result, since the objects take several times the memory of their bytes.
+            results.append(results_by_filter[acl_filter])
+            budget.add_shared(results[-1].matching_acls)
+            continue
+
+        result = results_by_filter[acl_filter] = DeleteAclsFilterResult(error_message=None)
         matches = find_acls(node.pending.acls, acl_filter)
         for acl_id, acl in sorted(matches, key=_get_id_number):
             # As on a real controller, any match beyond the limit is an error, even an ACL that matched before.
@@ -70,6 +79,7 @@ def delete_acls(node: NodeState, context: RequestContext) -> ControllerResult:
             removals[acl_id] = RemoveAccessControlEntryRecord(id=acl_id)
             result.matching_acls.append(_describe_match(acl))
         results.append(result)
+        budget.add(result.matching_acls)
 
     response = DeleteAclsResponse(filter_results=results)
     batches = (PendingBatch.data(*removals.values()),) if removals else ()

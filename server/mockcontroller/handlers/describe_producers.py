@@ -13,6 +13,7 @@ from mockcontroller.decisions.configs.changes import check_name
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
@@ -22,6 +23,7 @@ def describe_producers(node: NodeState, context: RequestContext) -> ReadResult |
     """Report that each partition has no active producers."""
     request = context.request.body
     assert isinstance(request, DescribeProducersRequest)
+    budget = ResponseBudget(node.schema_set, context)
 
     def describe_topic(topic: TopicRequest) -> TopicResponse:
         access = TopicAccess(node, context, topic.name, AclOperation.READ)
@@ -42,6 +44,7 @@ def describe_producers(node: NodeState, context: RequestContext) -> ReadResult |
         for index in topic.partition_indexes:
             code = access.check_replica(index, leader_only=False)
             results.append(PartitionResponse(partition_index=index, error_code=code, error_message=message))
+        budget.add(results)
         return TopicResponse(name=topic.name, partitions=results)
 
     return respond_paced(map(describe_topic, request.topics), lambda topics: DescribeProducersResponse(topics=topics))

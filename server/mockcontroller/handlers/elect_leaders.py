@@ -33,6 +33,7 @@ from mockcontroller.decisions.results import ControllerResult, DeferredResult
 from mockcontroller.exchange.api_error import ApiError
 from mockcontroller.exchange.errors import build_timeout_response, error_response
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import writes
 from mockcontroller.state.node import NodeState
 
@@ -68,7 +69,8 @@ def elect_leaders(node: NodeState, context: RequestContext) -> ControllerResult 
     def decide(_: NodeState, is_too_large: bool) -> ControllerResult | DeferredResult:
         if is_too_large:
             return ControllerResult.reject(error_response(node.schema_set, context.request, *TOO_MANY_RECORDS))
-        return _run_elections(node, election, requested, omits_unneeded=requests_all_partitions)
+        budget = ResponseBudget(node.schema_set, context)
+        return _run_elections(node, election, requested, budget, omits_unneeded=requests_all_partitions)
 
     if _count_partitions(requested) > RECORDS_MAX:
         return DeferredResult(lambda: exceeds_record_limit(_iter_record_counts(node, election, requested)), decide)
@@ -93,7 +95,12 @@ def _iter_record_counts(node: NodeState, election: Election, requested: list[_Re
 
 
 def _run_elections(
-    node: NodeState, election: Election, requested: list[_RequestedTopic], *, omits_unneeded: bool
+    node: NodeState,
+    election: Election,
+    requested: list[_RequestedTopic],
+    budget: ResponseBudget,
+    *,
+    omits_unneeded: bool,
 ) -> ControllerResult | DeferredResult:
     """Elect the leaders. With ``omits_unneeded``, the response lacks the partitions that need no election."""
     topic_results = [ReplicaElectionResult(topic=topic.name) for topic in requested]
@@ -118,6 +125,7 @@ def _run_elections(
             is_omitted = omits_unneeded and result.error_code == ErrorCode.ELECTION_NOT_NEEDED
             if not is_omitted:
                 topic_result.partition_result.append(result)
+                budget.add([result])
         return records
 
     if _count_partitions(requested) > BATCH_SIZE:

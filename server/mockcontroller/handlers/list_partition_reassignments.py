@@ -17,6 +17,7 @@ from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller.decisions.partitions.change_builder import is_reassigning
 from mockcontroller.decisions.results import ReadResult
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.node import NodeState
 
@@ -31,7 +32,11 @@ def list_partition_reassignments(node: NodeState, context: RequestContext) -> Re
         reassigning = node.committed.topics.reassigning()
         results = [_describe_topic(node, topic.name, topic.partitions) for topic in reassigning]
     else:
-        results = [_describe_topic(node, topic.name, topic.partition_indexes) for topic in request.topics]
+        budget = ResponseBudget(node.schema_set, context)
+        results = []
+        for topic in request.topics:
+            results.append(_describe_topic(node, topic.name, topic.partition_indexes))
+            budget.add(results[-1].partitions)
     ongoing = [result for result in results if result.partitions]
     return ReadResult(ListPartitionReassignmentsResponse(error_message=None, topics=ongoing))
 

@@ -25,6 +25,7 @@ from mockcontroller.broker_role.metadata_cache import may_describe
 from mockcontroller.broker_role.replicas import NO_EPOCH, TopicAccess, respond_paced
 from mockcontroller.decisions.results import DeferredResult, ReadResult
 from mockcontroller.exchange.requests import RequestContext
+from mockcontroller.exchange.response_limit import ResponseBudget
 from mockcontroller.handlers.registry import reads
 from mockcontroller.state.broker_state import GroupOffsets
 from mockcontroller.state.node import NodeState
@@ -60,14 +61,23 @@ def _fill_groups(
     node: NodeState, context: RequestContext, request: OffsetFetchRequest, response: OffsetFetchResponse
 ) -> Iterator[None]:
     """Fill a response of version 8 or later, and yield after each topic and group."""
+    budget = ResponseBudget(node.schema_set, context)
+    all_topics_by_group: dict[str, list[OffsetFetchResponseTopics]] = {}
     for group in request.groups:
         code = check_key(node, context, group.group_id, AclOperation.DESCRIBE)
         result = OffsetFetchResponseGroup(group_id=group.group_id, error_code=code)
         response.groups.append(result)
-        if not code:
+        if not code and group.topics is None and group.group_id in all_topics_by_group:
+            # A repeated group shares its result, since the objects take several times the memory of their bytes.
+            result.topics = all_topics_by_group[group.group_id]
+            budget.add_shared(result.topics)
+        elif not code:
             for topic in _read_topics(node, context, group):
                 result.topics.append(topic)
+                budget.add(topic.partitions)
                 yield None
+            if group.topics is None:
+                all_topics_by_group[group.group_id] = result.topics
         yield None
 
 
@@ -77,6 +87,7 @@ def _fill_single_group(
     """Fill a response before version 8, and yield after each topic and at the end."""
     code = check_key(node, context, request.group_id, AclOperation.DESCRIBE)
     response.error_code = code
+    budget = ResponseBudget(node.schema_set, context)
     reports_error_per_partition = context.request.api_version < _GROUP_ERROR_VERSION
     if not code or reports_error_per_partition:
         group_offsets = node.raft.broker_state.group_offsets.get(request.group_id, {})
@@ -87,6 +98,7 @@ def _fill_single_group(
                 OffsetFetchResponsePartition, access, topic.partition_indexes, group_offsets, group_code=code
             )
             response.topics.append(OffsetFetchResponseTopic(name=topic.name, partitions=partitions))
+            budget.add(partitions)
             yield None
     yield None
 
