@@ -149,6 +149,12 @@ class Nodes(_Handle, Generic[N]):
         self.clear()
         self.release_commits()
 
+    async def _reset_nodes(self) -> None:
+        await self._cluster.reset()
+        # The new log is shorter, so the offset from before the reset would hide its next records from ``wait_for``.
+        for received in (self._all_received, *self._received.values()):
+            received.records_since = self._cluster.high_watermark
+
     def _record_request(self, node_id: int, context: RequestContext) -> None:
         if self.real_nodes:
             for received in (self._get_history(node_id), self._all_received):
@@ -211,7 +217,7 @@ class AsyncMockCluster(Nodes[AsyncMockController], _AsyncBrokerControl):
         then, but `received` is cleared and held commits are released.
         """
         self._prepare_reset()
-        await self._cluster.reset()
+        await self._reset_nodes()
 
     async def fork(self, nursery: trio.Nursery, *, new_cluster_id: bool = False) -> AsyncMockCluster:
         """Start another cluster with the same nodes and the same committed state, in that nursery.
@@ -258,7 +264,7 @@ class MockCluster(Nodes[MockController], _SyncBrokerControl):
     def reset(self) -> None:
         """Restore the initial state. See `AsyncMockCluster.reset`."""
         self._prepare_reset()
-        self._run_task(self._cluster.reset)
+        self._run_task(self._reset_nodes)
 
     def fork(self, *, new_cluster_id: bool = False) -> MockCluster:
         """Start an independent copy, which stops with this cluster. See `AsyncMockCluster.fork`."""

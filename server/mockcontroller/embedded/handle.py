@@ -17,10 +17,10 @@ import trio
 from kafkaproto.common.command_options import OptionError
 from kafkaproto.common.event_loops import find_running_loop
 from kafkaproto.sets import SchemaSet
+from mockcontroller.embedded.searches import RecordSearch, RequestSearch
 from mockcontroller.node.cluster import Cluster
 
 if TYPE_CHECKING:
-    from kafkaproto.messages.base import Message
     from mockcontroller.embedded.portal import Portal
     from mockcontroller.embedded.request_history import ReceivedRequests
     from mockcontroller.faults.fault import Fault
@@ -143,27 +143,17 @@ class _Handle:
         if target in keys or not isinstance(target, str):
             api = PARAMETERS["api"].read(target)
             return _Expectation(
-                find=lambda: self.received.first(keys[api]),
+                find=RequestSearch(self.received, keys[api]).find,
                 describe_timeout=lambda: f"no {api} arrived; {self._summarize_requests()}",
             )
         record_types = [name for name in SchemaSet.bundled().names if not name.endswith(("Request", "Response"))]
         if target not in record_types:
             suggestion = suggest_name(target, (*keys, *record_types))
             raise OptionError(f"{target} is neither an API nor a record type{suggestion}")
-        find_record = partial(self._find_committed_record, target)
+        find_record = RecordSearch(self._cluster, self.received, target).find
         return _Expectation(
             find=lambda: self._portal(find_record), describe_timeout=lambda: f"no {target} was committed"
         )
-
-    def _find_committed_record(self, record_type: str) -> Message | None:
-        """Return the first record of that type since the history was cleared."""
-        for batch in self._cluster.list_batches(self.received.records_since):
-            if batch.base_offset < self.received.records_since:
-                continue
-            for record in batch.records:
-                if record_type == record.message.NAME:
-                    return record.message
-        return None
 
     def _choose_timeout(self, timeout: float | None) -> float:
         if timeout is not None:

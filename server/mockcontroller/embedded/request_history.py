@@ -10,6 +10,7 @@ from kafkaproto.errors import KafkaProtoError
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.frames import Request, with_length
 from mockcontroller.embedded.retained_records import RetainedRecords
+from mockcontroller.embedded.searches import RequestSearch
 from mockcontroller.exchange.received import Completion, ReceivedRequest
 from mockcontroller.exchange.requests import POLLING_APIS, Client, Reply, RequestContext
 from mockcontroller.faults.routes import is_broker_client_id
@@ -92,7 +93,7 @@ class ReceivedRequests(list[ReceivedRequest]):
 
     def first(self, api_key: int) -> ReceivedRequest | None:
         """Return the first request of that API, if there is one."""
-        return next((request for request in list(self) if request.api_key == api_key), None)
+        return RequestSearch(self, api_key).find()
 
     def reset(self, end_offset: int) -> None:
         """Clear the history at that log end offset."""

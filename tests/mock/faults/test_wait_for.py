@@ -65,3 +65,12 @@ async def test_wait_for_times_out_in_trio(autojump_clock: trio.testing.MockClock
 def test_wait_times_out_although_its_condition_sends_requests(mock_controller):
     with pytest.raises(TimeoutError):
         mock_controller.wait_for(lambda: send(mock_controller.bootstrap, "ApiVersions", 0).error_code, timeout=0.05)
+
+
+async def test_wait_for_finds_a_record_after_the_reset_of_a_longer_log(autojump_clock: trio.testing.MockClock) -> None:
+    async with arunning_cluster(nodes=NODES, register=[STALE_REGISTRATION]) as cluster:
+        for node_id in (3001, 3002, 3000):
+            await cluster.elect(node_id)
+        await cluster.reset()
+        await cluster.add("3003=4.4")
+        assert (await cluster.wait_for("RegisterControllerRecord")).controller_id == 3003
