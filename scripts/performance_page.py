@@ -30,6 +30,14 @@ _CODEC_TABLES = (
     ("build and encode", "Time to build and encode (µs)", ("kio", "kafka-python")),
     ("encode", "Time to encode (µs)", ("kio", "kafka-python", "Java, warm")),
 )
+_INTERFACE_SECTIONS = {
+    "codec-interfaces": "Buffers, JSON and large messages",
+    "record-interfaces": "Headers, large batches and logs",
+    "mock-requests": "Requests to a mock with a large store",
+    "mock-growth": "Growth of the mock",
+    "help": "Help of the commands",
+}
+"""The heading of each part whose rows need no table of their own design."""
 _NETWORK_TABLES = (("confluent-kafka", "aiokafka"), ("Kafka's tool",), ("30 topics",))
 """The baselines of the client's calls, of the equivalents of Kafka's tools, and of ``kafka-upgrade``."""
 _NETWORK_LIMIT = "the limit"
@@ -57,6 +65,7 @@ def render_performance_page() -> str:
         f"The {memory['what']} is {_format_quantity(memory, 'own')}.",
         "## Inspection tools",
         _render_comparisons(_select(rows, operation="inspection")),
+        *_render_interfaces(rows),
         *_render_network(_select(rows, operation="network")),
     ]
     return replace_generated_part(PERFORMANCE_PAGE, "\n\n".join(map(str.strip, blocks)) + "\n")
@@ -94,6 +103,19 @@ def _render_large_cluster(rows: Sequence[_Row]) -> str:
         smaller = "" if row["against"] == "loading" else _format_quantity(row, "yardstick")
         lines.append([_name_job(row), _format_quantity(row, "own"), smaller])
     return render_table(["Job", "Time", "Time with 20,000 partitions"], lines)
+
+
+def _render_interfaces(rows: Sequence[_Row]) -> Iterator[str]:
+    """Yield a section for each of the further parts that was measured."""
+    for part, heading in _INTERFACE_SECTIONS.items():
+        lines = []
+        for row in _select(rows, operation=part):
+            results = [_format_quantity(row, "own"), row["against"], _format_quantity(row, "yardstick")]
+            lines.append([_name_job(row), *results, f"{row['ratio']:.2f}"])
+        if lines:
+            yield f"## {heading}"
+            yield f"[The method](../dev/benchmarks.md#further-interfaces) describes the part `{part}`."
+            yield render_table(["Job", "Result", "Baseline", "Baseline's result", "Ratio"], lines)
 
 
 def _render_network(rows: Sequence[_Row]) -> Iterator[str]:

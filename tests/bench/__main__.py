@@ -22,10 +22,14 @@ from tests.bench import (
     batches,
     clusters,
     codec,
+    codec_interfaces,
     compilation,
     explain_usage,
     gates,
+    help_times,
     inspection,
+    mock_growth,
+    mock_requests,
     network,
     peers,
     planner,
@@ -33,6 +37,7 @@ from tests.bench import (
     real_brokers,
     real_nodes,
     record_batches,
+    record_interfaces,
     request_log,
     rollout,
     rollout_bytes,
@@ -43,9 +48,11 @@ from tests.bench import (
 )
 from tests.bench.rows import Row
 
+_INTERFACE_PARTS = (codec_interfaces, record_interfaces, mock_requests, mock_growth, help_times)
 _PARTS = (
     "codec",
     record_batches.PART,
+    *(part.PART for part in _INTERFACE_PARTS),
     admin_client.PART,
     network.PART,
     "start",
@@ -82,6 +89,7 @@ def main() -> int:
         print(f"{row.what:<72} {figures}  {row.unit}{comparison}", flush=True)
     more_targets = (
         *record_batches.TARGETS,
+        *(target for part in _INTERFACE_PARTS for target in part.TARGETS),
         *admin_client.TARGETS,
         *network.TARGETS,
         *inspection.TARGETS,
@@ -115,6 +123,9 @@ def _measure_parts(rounds: int, parts: list[str] | tuple[str, ...]) -> Iterator[
         yield from codec.measure_rows(rounds)
     if record_batches.PART in parts:
         yield from record_batches.measure_rows(rounds)
+    for part in _INTERFACE_PARTS:
+        if part.PART in parts:
+            yield from part.measure_rows(rounds)
     if admin_client.PART in parts:
         yield from admin_client.measure_rows()
     if network.PART in parts:

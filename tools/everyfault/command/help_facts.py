@@ -65,6 +65,7 @@ MOCK_OPTION_NAMES = (
     "config_constraints",
     "topic",
     "max_frame_bytes",
+    "max_response_bytes",
     "max_connections",
     "idle_timeout_ms",
     "seed",
