@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Callable
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from kafkaproto.backends.native import backend
 
 if TYPE_CHECKING or backend == "native":
-    from kafkaproto.backends.native._native import QuickClass
+    from kafkaproto.backends.native import _native
+
+    QuickClass: TypeAlias = _native.QuickClass
 else:
     QuickClass = type
 
