@@ -107,7 +107,8 @@ class BatchReader:
 
         Raises ``DecodeError`` where the rows cannot continue. Other errors become notes.
         """
-        for index, batch in enumerate(iter_batches(data, verify=False, legacy=True)):
+        # The rows are cut from ``batch.data``, which is the whole input only if that is a ``bytes`` object.
+        for index, batch in enumerate(iter_batches(bytes(data), verify=False, legacy=True)):
             path = f"[{index}]"
             has_valid_crc = self._verify_checksum(batch, batch.position + batch.CRC_AT)
             if isinstance(batch, LegacyBatch):

@@ -374,11 +374,16 @@ def iter_batches(
     """Yield each batch in a buffer of consecutive batches, such as the records of a fetch response.
 
     Raises the errors of ``decode_batch``. If the last batch is truncated, all earlier batches are yielded before
-    ``BatchCutShortError`` is raised.
+    ``BatchCutShortError`` is raised. Each batch is read when the iteration reaches it. Raises ``RuntimeError`` if the
+    buffer is resized in between, because the next batch may have moved.
     """
-    data = bytes(data)
-    end = len(data)
+    # No view is kept while the caller runs, because it would prevent the caller from closing an mmap after an error.
+    if type(data) is not bytes and not memoryview(data).c_contiguous:
+        data = bytes(data)
+    end = len(data) if type(data) is bytes else memoryview(data).nbytes
     while position < end:
+        if type(data) is not bytes and memoryview(data).nbytes != end:
+            raise RuntimeError("the buffer was resized during iteration; iterate over bytes(buffer) instead")
         # The call of decode_batch would be a large part of a small batch's time.
         batch = None if IN_C is None else IN_C.read_header(data, position, verify, limit)
         if batch is None:

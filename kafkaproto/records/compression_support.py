@@ -86,7 +86,7 @@ def _get_compressed_bytes(batch: RecordBatch) -> bytes:
     if isinstance(batch, LegacyBatch):
         _, value = batch.key_and_value()
         return value or b""
-    return batch.data[batch.position + HEADER.size : batch.position + batch.size]
+    return batch.raw[HEADER.size :]
 
 
 def _read_little_endian(data: bytes, position: int, *, size: int) -> int:

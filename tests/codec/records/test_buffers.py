@@ -1,6 +1,7 @@
 """Tests that batches are read from and written with any buffer, and keep no part of it."""
 
 import array
+import mmap
 
 import pytest
 
@@ -28,6 +29,35 @@ def test_batch_in_any_buffer_is_as_in_bytes_and_copies_only_itself(convert, comp
     batch = decode_batch(convert(data), len(PREFIX))
     assert describe(batch) == describe(decode_batch(data, len(PREFIX)))
     assert batch.data == batch.raw
+
+
+@pytest.mark.parametrize("convert", [bytearray, memoryview, spread, lambda data: array.array("B", data)])
+def test_batches_in_any_buffer_are_as_in_bytes_and_each_copies_only_itself(convert):
+    data = PREFIX + encode_batch(RECORDS) + encode_batch(RECORDS, compression=Compression.ZSTD)
+    batches = list(iter_batches(convert(data), len(PREFIX)))
+    assert [describe(batch) for batch in batches] == [describe(batch) for batch in iter_batches(data, len(PREFIX))]
+    # A buffer with gaps is copied once, as a whole.
+    assert convert is spread or [batch.data for batch in batches] == [batch.raw for batch in batches]
+
+
+def test_resizing_a_buffer_during_iteration_is_an_error_and_skips_no_batch():
+    buffer = bytearray(encode_batch(RECORDS) * 3)
+    batches = iter_batches(buffer)
+    del buffer[: next(batches).size]
+    with pytest.raises(RuntimeError, match="resized"):
+        next(batches)
+
+
+def test_mapped_file_can_be_closed_during_iteration_and_after_an_error(tmp_path):
+    path = tmp_path / "batches"
+    path.write_bytes((encode_batch(RECORDS) * 3)[:-1])
+    with path.open("rb") as file, mmap.mmap(file.fileno(), 0, access=mmap.ACCESS_READ) as mapped:
+        unfinished = iter_batches(mapped)
+        first = next(unfinished)
+        with pytest.raises(BatchError) as raised:
+            list(iter_batches(mapped))
+    assert first.records() == RECORDS
+    assert "left" in str(raised.value)
 
 
 def test_buffer_can_be_cleared_after_a_batch_and_after_an_error():
