@@ -7,7 +7,7 @@ import pytest
 from everyfault.application.explain.summary import Summary
 from everyfault.application.faults.cluster_change import ClusterChange
 from everyfault.application.faults.delivery_fault import DeliveryFault, Place, Rank
-from everyfault.application.faults.syntax import check_admin_faults, check_delivery_faults
+from everyfault.application.faults.syntax import check_admin_faults, check_delivery_faults, format_names_for_help
 from everyfault.application.faults.table import FAULTS, list_own_classes
 from everyfault.application.selection.case_selection import select_command_cases
 from everyfault.application.selection.service_cases import select_service_cases
@@ -101,8 +101,13 @@ class TestNewFault:
 
         assert {"rare", "blackout"}.intersection(report.coverage.not_tried) == {"rare"}
 
-    def test_help_lists_it(self):
-        assert "blackout, rare. These need --service" in " ".join(build_parser().format_help().split())
+    def test_list_for_the_help_has_it(self):
+        assert format_names_for_help(needs_service=False).endswith("blackout, rare")
+
+
+@pytest.mark.parametrize("needs_service", [False, True])
+def test_help_lists_the_faults_of_the_table(needs_service):
+    assert format_names_for_help(needs_service=needs_service) in " ".join(build_parser().format_help().split())
 
 
 def test_no_two_faults_share_a_name_or_a_rank():
