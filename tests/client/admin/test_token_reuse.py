@@ -15,7 +15,7 @@ from kafkaproto.client.credential_cache import CredentialCache, Issued
 from kafkaproto.client.errors import SaslError
 from kafkaproto.messages import SaslAuthenticateResponse, SaslHandshakeResponse
 from kafkaproto.protocol.api_keys import ApiKey
-from kafkaupgrade.inspection.partial_client import is_transient, is_worth_waiting
+from kafkaupgrade.inspection.transient_errors import is_transient, is_worth_waiting
 from tests.support.client.scripted import CONTROLLER_APIS, Network, ScriptedNode, build_cluster_response
 
 ADDRESS = Address("a", 1)

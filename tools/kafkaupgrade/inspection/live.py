@@ -38,10 +38,10 @@ from kafkaupgrade.inspection.log_follower import UnreadableLogError
 from kafkaupgrade.inspection.log_history import LogHistory
 from kafkaupgrade.inspection.log_inspection import LogInspection
 from kafkaupgrade.inspection.observations import LEADER_CHANGE
-from kafkaupgrade.inspection.partial_client import is_transient
 from kafkaupgrade.inspection.partial_inspection import PartialInspection
 from kafkaupgrade.inspection.probing import explain_failure
 from kafkaupgrade.inspection.timestamps import TimestampSurvey, needs_timestamps
+from kafkaupgrade.inspection.transient_errors import is_transient
 from kafkaupgrade.inspection.unapplied_configs import add_unapplied_configs
 
 _CONTROLLER_WAIT_S = 1.0

@@ -46,9 +46,10 @@ from kafkaupgrade.inspection.observations import (
     convert_static,
     list_unidentified_observers,
 )
-from kafkaupgrade.inspection.partial_client import describe_quorum_anywhere, is_transient
 from kafkaupgrade.inspection.patch_detection import add_patch_state
 from kafkaupgrade.inspection.probing import explain_failure
+from kafkaupgrade.inspection.quorum_lookup import describe_quorum_anywhere
+from kafkaupgrade.inspection.transient_errors import is_transient
 from kafkaupgrade.inspection.unread_registrations import (
     add_inferred_brokers,
     list_registered_controllers,

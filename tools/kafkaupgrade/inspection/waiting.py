@@ -12,7 +12,7 @@ from kafkaproto.client.errors import ClientError
 from kafkaupgrade.assessment import Assessment
 from kafkaupgrade.facts.cluster import ClusterFacts
 from kafkaupgrade.facts.outcome import Outcome
-from kafkaupgrade.inspection.partial_client import is_worth_waiting
+from kafkaupgrade.inspection.transient_errors import is_worth_waiting
 from kafkaupgrade.inspection.wait_clock import Wait
 from kafkaupgrade.rendering.finding_items import list_not_checked
 

@@ -24,8 +24,8 @@ from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.command_options import add_connection, tools_need_brokers
 from kafkaupgrade.inspection.inputs import Inputs
 from kafkaupgrade.inspection.live import ClusterInspector
-from kafkaupgrade.inspection.partial_client import is_transient
 from kafkaupgrade.inspection.shutdowns import Shutdown, StopRecord, read_shutdowns, read_stop
+from kafkaupgrade.inspection.transient_errors import is_transient
 from kafkaupgrade.rollout.cluster.roll_call import call_roll, find_closed_ports
 from kafkaupgrade.rollout.state.records import Approval, Contact
 

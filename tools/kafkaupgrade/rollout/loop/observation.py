@@ -21,7 +21,7 @@ from kafkaupgrade.facts.situation import Situation
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection import waiting
 from kafkaupgrade.inspection.level_evidence import disregard_dry_run
-from kafkaupgrade.inspection.partial_client import is_worth_waiting
+from kafkaupgrade.inspection.transient_errors import is_worth_waiting
 from kafkaupgrade.planning.plan_gates import list_awaiting_repair
 from kafkaupgrade.planning.steps import Step
 from kafkaupgrade.rollout.actions import Action, Hold, list_actions, name_install_permit

@@ -7,7 +7,7 @@ from kafkaproto.client.address_book import BROKER
 from kafkaproto.client.errors import DeadlineError, NodeUnreachableError
 from kafkaupgrade.checks.findings import OutageKind
 from kafkaupgrade.facts.cluster import ClusterFacts
-from kafkaupgrade.inspection.partial_client import is_transient, is_worth_waiting
+from kafkaupgrade.inspection.transient_errors import is_transient, is_worth_waiting
 from kafkaupgrade.rollout.cluster.roll_call import was_refused
 from kafkaupgrade.rollout.context import RunContext
 from kafkaupgrade.rollout.errors import RESUME, StepError

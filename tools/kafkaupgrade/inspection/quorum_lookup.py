@@ -1,19 +1,13 @@
-"""Describes the quorum without CLUSTER_ACTION permission, and tells which errors are worth waiting out."""
+"""Describes the quorum for a client that may lack the permission to look up the leader."""
 
 from __future__ import annotations
 
 from contextlib import suppress
 
-from kafkaproto.client.errors import (
-    AdminError,
-    AuthenticationError,
-    ClientError,
-    DeadlineError,
-    UnsupportedByServerError,
-)
+from kafkaproto.client.errors import AdminError, ClientError, UnsupportedByServerError
 from kafkaproto.client.quorum import describe_metadata_quorum
 from kafkaproto.client.quorum_info import QuorumInfo, read_quorum
-from kafkaproto.client.router import RequestRouter, is_retriable
+from kafkaproto.client.router import RequestRouter
 
 
 async def describe_quorum_anywhere(router: RequestRouter) -> QuorumInfo:
@@ -33,16 +27,3 @@ async def describe_quorum_anywhere(router: RequestRouter) -> QuorumInfo:
                 connection = await router.discovery.connect(address, deadline)
                 return await read_quorum(connection, deadline)
         raise
-
-
-def is_transient(error: ClientError) -> bool:
-    """Return whether the error may go away by itself, for example once a leader is elected."""
-    return isinstance(error, DeadlineError) or is_retriable(error)
-
-
-def is_worth_waiting(error: ClientError) -> bool:
-    """Return whether a wait goes on after the error.
-
-    An outage of the KDC or the OAuth provider is not `is_transient`, because it is no sign that a node is down.
-    """
-    return is_transient(error) or (isinstance(error, AuthenticationError) and error.is_outage)
