@@ -269,7 +269,7 @@ REGISTERING_RELEASES = (*_OLDER_REGISTRATIONS, *RELEASES)
 """The releases whose controllers register (KIP-919), from the oldest to the newest."""
 
 
-# The mock asks for each item of a request.
+# Cached, since the mock calls this for each item of a request.
 @lru_cache(maxsize=256)
 def is_since(release: str, first: str) -> bool:
     """Return whether ``release`` is ``first`` or a later release."""

@@ -179,7 +179,7 @@ def hides_alone(struct: str, field: str, find: Callable[[str], object]) -> bool:
 
 
 def may_hide_alone(struct: str, field: str) -> bool:
-    """Return whether `hides_alone` is true of this field for any values."""
+    """Return whether this field can be a secret. `hides_alone` decides that from the values of its struct."""
     return (struct, field) in _BY_STRUCT_AND_FIELD
 
 
