@@ -11,7 +11,9 @@ import pytest
 import trio
 
 from kafkaproto.client import AdminClient, AdminError, ClientConfig
-from kafkaproto.messages import RegisterControllerRecord
+from kafkaproto.client.connection import Connection
+from kafkaproto.messages import RegisterControllerRecord, UnregisterControllerRequest, UnregisterControllerResponse
+from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import DECOMMISSION_MARKER
 from mockcontroller.testing.plugin import AsyncMakeMockCluster, MakeMockCluster
@@ -136,11 +138,13 @@ async def test_writes_are_rejected_when_the_majority_is_lost(make_mock_cluster: 
     codes = []
 
     async def unregister_once() -> None:
-        config = ClientConfig(retries=0)
-        async with AdminClient(bootstrap_controllers=cluster.nodes[3000].bootstrap, config=config) as admin:
-            with pytest.raises(AdminError) as rejection:
-                await admin.unregister_controller(STALE_ID)
-            codes.append(rejection.value.code)
+        # The admin client would first look for the leader, and the former one names itself for only a fetch timeout.
+        address = Address.parse(cluster.nodes[3000].bootstrap)
+        async with await trio.open_tcp_stream(address.host, address.port) as stream:
+            connection = Connection(stream, address)
+            await connection.handshake()
+            request = UnregisterControllerRequest(controller_id=STALE_ID)
+            codes.append((await connection.request(request, UnregisterControllerResponse)).error_code)
 
     cluster.hold_commits()
     async with trio.open_nursery() as nursery:
