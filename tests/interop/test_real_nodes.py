@@ -8,6 +8,8 @@ from confluent_kafka import Producer
 from kafkaproto.client import AdminError
 from kafkaproto.client.blocking import AdminClient
 from mockcontroller import MockOnlyError, running_cluster
+from tests.support.browser import wait_for_text
+from tests.support.live_page import click_action, list_enabled_actions
 from tests.support.mocks.control_port import TIMEOUT_S, control_port
 from tests.support.mocks.layouts import describe_quorum
 from tests.support.mocks.requests import send
@@ -163,6 +165,26 @@ def test_control_port_has_the_same_routes(side):
         assert after_reset["bootstrap_controller"] == cluster["bootstrap_controller"]
         records = port.request("GET", "/clusters/1/records?type=RegisterControllerRecord").body
         assert {record["data"]["controllerId"] for record in records} == {3000, 9990}
+
+
+def test_live_page_pauses_and_restarts_a_node_and_offers_only_possible_actions(side, browser):
+    with control_port() as port:
+        port.start_cluster(nodes=CONTROLLERS, register=["9990=4.0"], **side)
+        browser.get(port.url)
+        wait_for_text(browser, "#quorum", "Voters that respond: 3 of 3\nStale registrations: 9990")
+        elect = [] if side["real_nodes"] else ["Elect"]
+        assert list_enabled_actions(browser, 3) == ["Stop", "Kill", "Pause", *elect]
+
+        click_action(browser, 3, "Pause")
+        wait_for_text(browser, "#registrations tr", "3 paused, voter")
+        click_action(browser, 1, "Stop")
+        wait_for_text(browser, "#quorum", "No leader\nVoters that respond: 1 of 3")
+        wait_for_text(browser, "#verdict", ": blocked")
+
+        click_action(browser, 3, "Resume")
+        click_action(browser, 1, "Start")
+        wait_for_text(browser, "#quorum", "Voters that respond: 3 of 3")
+        wait_for_text(browser, "#nodes tr", "running, leader")
 
 
 async def test_trio_test_gets_the_same_handle(side, make_mock_controller):

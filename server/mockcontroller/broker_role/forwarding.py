@@ -65,7 +65,9 @@ def build_forwarded_request(context: RequestContext, body: Message) -> RequestCo
 
 def build_context_at_controller(context: RequestContext, request: Request) -> RequestContext:
     """Return the context in which the controller gets a broker's request, under the principal of its client."""
-    return RequestContext(request, context.client._replace(kind="controller", forwarded=True))
+    return RequestContext(
+        request, context.client._replace(kind="controller", forwarded=True), on_fault=context.on_fault
+    )
 
 
 def is_not_leader_response(response: Message) -> bool:

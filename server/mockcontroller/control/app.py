@@ -47,6 +47,9 @@ _CONTENT_SECURITY_POLICY = (
     "default-src 'none'; connect-src 'self'; img-src data:; script-src 'self'; style-src 'self'; frame-ancestors 'none'"
 )
 
+_INSTANCE_HEADER = "Mock-Instance"
+"""Names the mock in each successful response. A client that sends the value back never reaches a later mock."""
+
 _MAX_BODY_BYTES = 4 * 1024 * 1024
 """The limit on a request body, which is read into memory whole."""
 _INT64_LIMIT = 2**63
@@ -132,6 +135,8 @@ class _Page(StaticFiles):
     async def get_response(self, path: str, scope: MutableMapping[str, Any]) -> Response:
         response = await super().get_response(path, scope)
         response.headers["Content-Security-Policy"] = _CONTENT_SECURITY_POLICY
+        # The next mock at this address may be of another version, whose files must not be mixed with cached ones.
+        response.headers["Cache-Control"] = "no-cache"
         return response
 
 
@@ -139,11 +144,15 @@ def _build_app(clusters: Clusters, guard: Guard) -> Starlette:
     """Build the application, in which ``guard`` checks every route except the live page's files."""
 
     async def run_operation(operation: Operation, request: Request) -> Response:
+        if request.headers.get(_INSTANCE_HEADER, clusters.instance_id) != clusters.instance_id:
+            raise HTTPException(
+                HTTPStatus.PRECONDITION_FAILED, f"{_INSTANCE_HEADER}: another mock runs at this address"
+            )
         arguments = await _parse_arguments(operation.run, request, guard)
         result = await operation.run(clusters, **arguments)
-        if result is None:
-            return Response(status_code=204)
-        return JsonStreamResponse(result, operation.status)
+        response = Response(status_code=204) if result is None else JsonStreamResponse(result, operation.status)
+        response.headers[_INSTANCE_HEADER] = clusters.instance_id
+        return response
 
     async def serve_openapi(_: Request) -> Response:
         return FileResponse(DESCRIPTION, media_type="application/json")

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import secrets
 from collections.abc import Iterator, Mapping
 from itertools import count
 from typing import TYPE_CHECKING, NamedTuple
@@ -33,6 +34,8 @@ class Clusters(Mapping[int, AsyncMockCluster]):
     """
 
     def __init__(self, nursery: trio.Nursery, max_request_history: int = 0) -> None:
+        self.instance_id = secrets.token_hex(8)
+        """Identifies this mock, since the clusters of another one at the same address have the same numbers."""
         self._max_request_history = max_request_history
         self._nursery = nursery
         self._numbers = count(1)

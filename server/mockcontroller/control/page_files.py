@@ -3,5 +3,5 @@
 from pathlib import Path
 
 PAGE = Path(__file__).with_name("page")
-STYLE_SHEET = PAGE / "page.css"
-"""The HTML report of ``every-fault`` has this style too."""
+STYLE_SHEET = PAGE / "base.css"
+"""The styles that the live page shares with the HTML report of ``every-fault``."""

@@ -39,6 +39,7 @@ from mockcontroller.embedded.json_views import (
     summarize_topics,
 )
 from mockcontroller.embedded.start import plan_of_any
+from mockcontroller.embedded.status_view import StatusShape, summarize_status
 from mockcontroller.embedded.upgrade_view import UpgradeView
 from mockcontroller.exchange.pacing import collect_paced
 from mockcontroller.faults.fault import Fault
@@ -470,6 +471,12 @@ async def get_state(clusters: Clusters, number: int, types: str | None = None) -
     """The leader, nodes, voters and committed metadata. types limits the metadata to comma-separated record types."""
     record_types = None if types is None else types.split(",")
     return await stream_state(_require_mock(clusters, number).backend, record_types)
+
+
+@_route("GET", "/clusters/{number}/status")
+async def get_status(clusters: Clusters, number: int) -> StatusShape:
+    """The leader, the state of each node and controller, and each node's possible actions. Cheap enough to poll."""
+    return summarize_status(_require_mock(clusters, number).backend)
 
 
 @_route("GET", "/clusters/{number}/topics")

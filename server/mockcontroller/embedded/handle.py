@@ -281,7 +281,7 @@ class _FaultHandle:
 
     @property
     def warning(self) -> str | None:
-        """Why it cannot reach some requests that it selects, and the option that it needs; or ``None``."""
+        """Why it cannot reach some requests that it selects, or that its action has changed nothing; or ``None``."""
         return self._fault.warning
 
     def release(self) -> None:

@@ -14,9 +14,12 @@ from kafkaproto.kraft.metadata.image import Image
 from kafkaproto.kraft.metadata.record_versions import record_version
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
+from kafkaproto.protocol.frames import Request
 from kafkaproto.removed_versions import schemas_for
 from kafkaproto.sets import SchemaSet
 from mockcontroller.exchange.pacing import collect_paced
+from mockcontroller.node.cluster_status import describe_controllers, list_silent_broker_ids
+from mockcontroller.node.node_life import UP_STATUSES, NodeStatus
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.topics import Topic
@@ -28,6 +31,7 @@ if TYPE_CHECKING:
 
 _RECORD_OVERLAY = "static-configs"
 """The schema overlay for records, since a broker's registration may include its static configs."""
+_NO_BROKERS: frozenset[int] = frozenset()
 
 
 class _Eviction(TypedDict, total=False):
@@ -49,21 +53,23 @@ class _FaultProblems(TypedDict, total=False):
 
 
 class FaultShape(_FaultProblems):
-    """A fault. ``words`` holds its parameters.
+    """A fault. ``words`` holds its parameters, and ``text`` has them in the form that ``--fault`` takes.
 
-    ``warning`` says why it cannot reach some requests that it selects, and ``failure`` why its action failed.
+    ``warning`` says why it cannot reach some requests that it selects, or that its action changed nothing.
+    ``failure`` says why its action failed.
     """
 
     id: int
     hits: int
     words: Mapping[str, Any]
+    text: str
 
 
 class RequestSummaryShape(TypedDict):
     """A received request. ``offset`` is its position in the history, and ``time`` is in seconds since 1970.
 
     ``duration_ms`` is null while it is pending. ``errors`` has the response's error codes by name, and is null without
-    a complete response.
+    a complete response. ``fault`` is the text of the fault that has hit the request, or null.
     """
 
     offset: int
@@ -75,6 +81,7 @@ class RequestSummaryShape(TypedDict):
     time: float | None
     duration_ms: float | None
     errors: Mapping[str, int] | None
+    fault: str | None
 
 
 class RequestShape(RequestSummaryShape):
@@ -84,7 +91,7 @@ class RequestShape(RequestSummaryShape):
 
 
 class ActivityShape(TypedDict):
-    """The newest requests. ``revision`` changes with the metadata, the leader and the running nodes."""
+    """The newest requests. ``revision`` changes with the metadata, the leader and the states of the nodes."""
 
     revision: str
     evicted_requests: int
@@ -92,13 +99,17 @@ class ActivityShape(TypedDict):
 
 
 class TopicShape(TypedDict):
-    """A topic. ``offline`` and ``under_replicated`` count partitions."""
+    """A topic. ``offline``, ``under_replicated`` and ``silent_isr`` count partitions.
+
+    ``silent_isr`` counts those whose ISR still has one of the cluster's brokers that does not respond.
+    """
 
     name: str
     partitions: int
     replication_factor: int
     offline: int
     under_replicated: int
+    silent_isr: int
 
 
 class TopicListShape(TypedDict):
@@ -167,7 +178,7 @@ def cluster_shape(number: int, cluster: BaseCluster) -> ClusterShape:
 
 def fault_shape(fault: Fault) -> FaultShape:
     """Return a fault's parameters, hit count and problems."""
-    shape: FaultShape = {"id": fault.id, "hits": fault.hits, "words": dict(fault.parameters)}
+    shape: FaultShape = {"id": fault.id, "hits": fault.hits, "words": dict(fault.parameters), "text": str(fault)}
     if fault.warning is not None:
         shape["warning"] = fault.warning
     if fault.failure is not None:
@@ -193,11 +204,13 @@ def _summarize_request(offset: int, request: ReceivedRequest) -> RequestSummaryS
         "time": None,
         "duration_ms": None,
         "errors": None,
+        "fault": None,
     }
     completion = request.completion
     if completion is None:
         return summary
     summary["time"] = completion.time
+    summary["fault"] = completion.fault
     if completion.duration is not None:
         summary["duration_ms"] = round(completion.duration * 1000, 3)
     if completion.outcome is not None:
@@ -208,11 +221,12 @@ def _summarize_request(offset: int, request: ReceivedRequest) -> RequestSummaryS
 
 
 def summarize_activity(cluster: BaseCluster, history: ReceivedRequests, limit: int) -> ActivityShape:
-    """Summarize the newest ``limit`` requests. The cost depends on neither their size nor the cluster's."""
+    """Summarize the newest ``limit`` requests. The cost depends on neither their size nor the topics."""
     first_index = max(len(history) - limit, 0)
     newest_requests = enumerate(history[first_index:], start=history.evicted + first_index)
+    node_revision = hash((cluster.process_revision, *describe_controllers(cluster).items()))
     return {
-        "revision": f"{cluster.high_watermark}/{cluster.epoch}/{cluster.active_id}/{cluster.process_revision}",
+        "revision": f"{cluster.high_watermark}/{cluster.epoch}/{cluster.responsive_leader_id}/{node_revision}",
         "evicted_requests": history.evicted,
         "requests": [_summarize_request(offset, request) for offset, request in newest_requests],
     }
@@ -223,12 +237,13 @@ async def summarize_topics(cluster: BaseCluster, contains: str, limit: int) -> T
     topics = cluster.committed.topics
     names = [name for name in topics.names_from("") if contains in name]
     listed_topics = filter(None, map(topics.find, names[:limit]))
-    summaries = (topic.derive(_summarize_topic, argument=None) for topic in listed_topics)
+    # `Topic.derive` caches by the argument's identity, so the usual case needs the same object each time.
+    silent_ids = list_silent_broker_ids(cluster) or _NO_BROKERS
+    summaries = (topic.derive(_summarize_topic, silent_ids) for topic in listed_topics)
     return {"matching": len(names), "topics": await collect_paced(summaries)}
 
 
-def _summarize_topic(topic: Topic, _: None) -> TopicShape:
-    """Summarize a topic. `Topic.derive`, which caches the summary, requires the second parameter."""
+def _summarize_topic(topic: Topic, silent_ids: frozenset[int]) -> TopicShape:
     partitions = topic.partitions.values()
     return {
         "name": topic.name,
@@ -236,14 +251,16 @@ def _summarize_topic(topic: Topic, _: None) -> TopicShape:
         "replication_factor": next((len(partition.replicas) for partition in partitions), 0),
         "offline": sum(partition.leader < 0 for partition in partitions),
         "under_replicated": sum(len(partition.isr) < len(partition.replicas) for partition in partitions),
+        "silent_isr": sum(not silent_ids.isdisjoint(partition.isr) for partition in partitions),
     }
 
 
 def explain_received(one: ReceivedRequest, schema_set: SchemaSet) -> Mapping[str, Any]:
-    """Encode a request again, and explain its bytes. Raises `OptionError` if its version is unsupported."""
+    """Encode a request again with its header, and explain the bytes. Raises `OptionError` for an unknown version."""
     schema_set = schemas_for(schema_set, one.api_key, one.api_version)
     try:
-        frame = schema_set.encode_request(one.body, one.api_version, client_id=one.client_id)
+        header_version = schema_set.request_header_version(one.api_key, one.api_version)
+        frame = schema_set.reencode_request(Request(one.header, header_version, one.body))
     except KafkaProtoError as error:
         raise OptionError(f"this request can't be explained: {error}") from None
     return schema_set.explain_request(frame).to_json()
@@ -293,7 +310,7 @@ def _convert_by_type(image: Image, messages: Iterable[Message]) -> dict[str, Any
 
 
 def _build_state(cluster: BaseCluster, metadata: Mapping[str, list[Mapping[str, Any]]]) -> StateShape:
-    running = cluster.running_ids
+    statuses = cluster.statuses
     roles_by_id = {node.node_id: sorted(node.roles) for node in cluster.plan.nodes}
     return {
         "active_id": cluster.active_id,
@@ -303,8 +320,8 @@ def _build_state(cluster: BaseCluster, metadata: Mapping[str, list[Mapping[str, 
                 "id": node_id,
                 "roles": list(roles_by_id[node_id]),
                 "address": str(address),
-                "runs": node_id in running,
-                "paused": node_id in cluster.paused_ids,
+                "runs": statuses[node_id] in UP_STATUSES,
+                "paused": statuses[node_id] is NodeStatus.PAUSED,
             }
             for node_id, address in cluster.addresses(kind=None).items()
         ],
@@ -312,7 +329,7 @@ def _build_state(cluster: BaseCluster, metadata: Mapping[str, list[Mapping[str, 
             {
                 "id": node_id,
                 "address": str(Address(runner.process.host, runner.process.port)),
-                "status": runner.status.value,
+                "status": statuses[node_id].value,
             }
             for node_id, runner in cluster.real_brokers.items()
         ],

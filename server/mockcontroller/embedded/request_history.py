@@ -71,6 +71,7 @@ class ReceivedRequests(list[ReceivedRequest]):
             return None
         completion = Completion()
         context.on_response = completion.finish
+        context.on_fault = completion.record_fault
         if context.client.proxied and self.proxy_observer is not None:
             observe_response = self.proxy_observer(context)
 

@@ -13,7 +13,8 @@ from kafkaupgrade.assessment import plan_upgrade
 from kafkaupgrade.facts.cluster import ClusterFacts, StaticConfig
 from kafkaupgrade.facts.goal import Goal, GoalError
 from kafkaupgrade.facts.image_facts import build_facts
-from kafkaupgrade.facts.roles import Controller
+from kafkaupgrade.facts.roles import Broker, Controller
+from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.file_facts import add_listed_controllers
 from kafkaupgrade.rendering.headlines import describe_prediction
 from kafkaupgrade.rendering.json_report import list_obstacles_json, validate_target
@@ -21,6 +22,8 @@ from kafkaupgrade.rendering.report import build_sections, iter_text_lines
 from mockcontroller.decisions.configs.static_configs import list_static_configs
 from mockcontroller.handlers.update_features import build_feature_context
 from mockcontroller.node.cluster import Cluster
+from mockcontroller.node.cluster_status import describe_controllers, lacks_majority, list_silent_broker_ids
+from mockcontroller.node.node_life import UP_STATUSES, NodeStatus, OutsideStatus
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
@@ -29,6 +32,8 @@ if TYPE_CHECKING:
     from mockcontroller.node.real_nodes.cluster import RealCluster
     from mockcontroller.options.node import NodeConfig
 
+_NOT_SEEN = Unknown("only the leader sees who fetches, and no node of the mock leads")
+
 
 class _NodeFacts(NamedTuple):
     """What a report needs besides the plan of a cluster."""
@@ -36,11 +41,8 @@ class _NodeFacts(NamedTuple):
     leader: NodeConfig
     """The leader's config, or another controller's if there is no leader."""
     image: Image
-    voter_ids: tuple[int, ...]
     static_configs: Mapping[int, Mapping[str, str]]
     """The static configs of the running nodes."""
-    foreign_ids: Collection[int] = ()
-    """The running controllers that the cluster has not started."""
     unreported_voter_ids: Collection[int] = ()
     lagging_ids: Collection[int] = ()
 
@@ -49,13 +51,10 @@ def _read_mock_nodes(cluster: Cluster) -> _NodeFacts:
     states = {node_id: node.controller.state for node_id, node in cluster.nodes.items()}
     controllers = {node_id: state for node_id, state in states.items() if state.config.is_controller}
     node = controllers.get(cluster.active_id) or next(reversed(controllers.values()), cluster.state)
-    controller_ids = {*node.pending.registrations, *node.voter_ids}
     return _NodeFacts(
         node.config,
         node.pending,
-        tuple(node.voter_ids),
         static_configs={node_id: list_static_configs(state) for node_id, state in states.items()},
-        foreign_ids=() if node.is_connected is None else set(filter(node.is_connected, controller_ids)),
         unreported_voter_ids=build_feature_context(node).silent_voters,
         lagging_ids=set(cluster.raft.lagging),
     )
@@ -63,7 +62,7 @@ def _read_mock_nodes(cluster: Cluster) -> _NodeFacts:
 
 def _read_real_nodes(cluster: RealCluster) -> _NodeFacts:
     static_configs = {node_id: cluster.runners[node_id].process.properties() for node_id in cluster.running_ids}
-    return _NodeFacts(cluster.leader_config, cluster.committed, tuple(cluster.voter_ids), static_configs)
+    return _NodeFacts(cluster.leader_config, cluster.committed, static_configs)
 
 
 class UpgradeView:
@@ -83,10 +82,18 @@ class UpgradeView:
         self._image = self._nodes.image.clone()
         self._image.abort_transaction()
         self._cluster_id = cluster.cluster_id
-        self._leader_id = cluster.active_id if cluster.active_id >= 0 else None
-        running_ids = cluster.running_ids
-        self._controllers = {
-            node.node_id: node for node in cluster.plan.nodes if node.is_controller and node.node_id in running_ids
+        self._voter_ids = tuple(cluster.voter_ids)
+        self._controller_statuses = describe_controllers(cluster)
+        leader_id = cluster.responsive_leader_id
+        # A leader that has lost its majority commits no upgrade, and is about to resign.
+        self._leader_id = None if leader_id < 0 or lacks_majority(self._controller_statuses) else leader_id
+        self._silent_broker_ids = list_silent_broker_ids(cluster)
+        statuses = cluster.statuses
+        self._paused_ids = frozenset(node_id for node_id, status in statuses.items() if status is NodeStatus.PAUSED)
+        self._controller_configs = {
+            node.node_id: node
+            for node in cluster.plan.nodes
+            if node.is_controller and statuses[node.node_id] in UP_STATUSES
         }
         self._bootstrap_arguments = ("--bootstrap-controller", str(cluster.ready_facts["bootstrap_controller"]))
 
@@ -105,11 +112,12 @@ class UpgradeView:
         }
 
     def _build_facts(self) -> ClusterFacts:
-        facts = build_facts(self._image, self._nodes.voter_ids, self._leader_id)
+        facts = build_facts(self._image, self._voter_ids, self._leader_id)
         facts = replace(
             facts,
             cluster_id=self._cluster_id,
             quorum=replace(facts.quorum, has_leader=self._leader_id is not None),
+            brokers={node_id: self._add_broker_state(broker) for node_id, broker in facts.brokers.items()},
             static_configs={
                 node_id: StaticConfig(current=values, next=values)
                 for node_id, values in self._nodes.static_configs.items()
@@ -121,30 +129,44 @@ class UpgradeView:
             ),
         )
         facts = add_listed_controllers(facts, running=False)
-        return facts.with_controllers(*map(self._add_live_state, facts.controllers.values()))
+        return facts.with_controllers(*map(self._add_controller_state, facts.controllers.values()))
 
-    def _add_live_state(self, controller: Controller) -> Controller:
+    def _add_broker_state(self, broker: Broker) -> Broker:
+        """Return the broker as not running if its node does not respond, even while it is still unfenced."""
+        if broker.node_id not in self._silent_broker_ids:
+            return broker
+        return replace(broker, running=False, is_paused=broker.node_id in self._paused_ids)
+
+    def _add_controller_state(self, controller: Controller) -> Controller:
         """Return the controller with the facts that the metadata lacks, such as whether it is running."""
         node_id = controller.node_id
-        is_running = node_id in self._controllers or node_id in self._nodes.foreign_ids
+        is_running = self._is_running(node_id)
         controller = replace(
             controller,
             running=is_running,
-            caught_up=is_running and node_id not in self._nodes.lagging_ids,
+            caught_up=False if node_id in self._nodes.lagging_ids else is_running,
             has_reported_kraft_version=node_id not in self._nodes.unreported_voter_ids,
             patched=self._nodes.leader.behaviour.patched,
             # A mock node keeps its behaviour when it starts with another release.
             keeps_patch=True,
         )
-        if node_id not in self._controllers:
+        if node_id not in self._controller_configs:
             return controller
-        config = self._controllers[node_id]
+        config = self._controller_configs[node_id]
         return replace(
             controller,
+            is_paused=node_id in self._paused_ids,
             ranges=config.facts.feature_ranges(),
             patched=config.behaviour.patched,
             follows_trunk=config.behaviour.follows_trunk,
         )
+
+    def _is_running(self, controller_id: int) -> bool | Unknown:
+        # The leader's image also has the registrations that are not committed yet.
+        controller = self._controller_statuses.get(controller_id)
+        if controller is None:
+            return False
+        return _NOT_SEEN if controller.status is OutsideStatus.UNKNOWN else controller.responds
 
 
 def _build_goal(node: NodeConfig, release_version: str | None) -> Goal:

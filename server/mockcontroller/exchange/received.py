@@ -22,15 +22,21 @@ class Completion:
     * ``time`` is the time of arrival, in seconds since 1970.
     * ``duration`` is in seconds, or ``None`` while the request is pending.
     * ``outcome`` is `Reply.outcome`, or ``None`` if no complete response was sent.
+    * ``fault`` is the text of the fault that has hit the request, if one has.
     """
 
-    __slots__ = ("_started", "duration", "outcome", "time")
+    __slots__ = ("_started", "duration", "fault", "outcome", "time")
 
     def __init__(self) -> None:
         self.time = time.time()
         self._started = time.perf_counter()
         self.duration: float | None = None
         self.outcome: str | None = None
+        self.fault: str | None = None
+
+    def record_fault(self, text: str) -> None:
+        """Record that a fault has hit the request."""
+        self.fault = text
 
     def finish(self, reply: Reply | None) -> None:
         """Record the end of the request. ``reply`` is ``None`` if the connection ended without a response."""

@@ -22,9 +22,6 @@ if TYPE_CHECKING:
     from kafkaproto.protocol.frames import Request
     from mockcontroller.options.listener_config import ListenerKind
 
-
-"""The principal of every PLAINTEXT client."""
-
 POLLING_APIS = frozenset({ApiKey.FETCH, ApiKey.FETCH_SNAPSHOT, ApiKey.BROKER_HEARTBEAT})
 """The APIs that nodes call periodically, even when nothing changes."""
 SASL_APIS = frozenset({ApiKey.SASL_HANDSHAKE, ApiKey.SASL_AUTHENTICATE})
@@ -66,7 +63,7 @@ def format_api(key: int) -> str:
 
 @dataclass(slots=True, eq=False)
 class RequestContext:
-    """A request and its client. Only ``on_response`` may be changed after creation.
+    """A request and its client. Only ``on_response`` and ``on_fault`` may be changed after creation.
 
     ``unsupported_version`` is true only for ApiVersions in an unsupported version. The body is then an empty
     ApiVersionsRequest.
@@ -82,6 +79,13 @@ class RequestContext:
     """
     on_response: Callable[[Reply | None], None] | None = None
     """An observer may set this to get the response, or ``None`` if the connection ends without one."""
+    on_fault: Callable[[str], None] | None = None
+    """An observer may set this to get the text of a fault that hits the request."""
+
+    def report_fault(self, fault: object) -> None:
+        """Pass the text of a fault that hits the request to the observer, if there is one."""
+        if self.on_fault is not None:
+            self.on_fault(str(fault))
 
     @property
     def api_name(self) -> str:

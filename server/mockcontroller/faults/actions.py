@@ -162,6 +162,7 @@ class FaultActions:
             encode = self._controller.schema_set.encode
             if encode(body, reply.version) == encode(reply.body, reply.version):
                 logger.warning("the edit of the fault %s changed nothing in its first response", fault)
+                fault.warning = "its edit changed nothing in its first response"
         return replace(reply, body=body)
 
     async def _respond(self, context: RequestContext) -> Reply:
@@ -196,6 +197,7 @@ class FaultActions:
                 await self._quorum.kill(node_to_kill)
         except ValueError as error:
             logger.warning("the fault %s changed nothing: %s", fault, error)
+            fault.warning = f"it changed nothing: {error}"
 
     def _reject(self, context: RequestContext, code: ErrorCode, message: str = _DEFAULT_ERROR_MESSAGE) -> Reply:
         request = context.request

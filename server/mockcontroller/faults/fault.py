@@ -49,7 +49,7 @@ class Fault:
         self.failure: str | None = None
         """Why its action first failed, if it did."""
         self.warning: str | None = None
-        """Why it cannot reach some requests that it selects, if that is so."""
+        """Why it cannot reach some requests that it selects, or that its action has changed nothing."""
         self.removed = trio.Event()
         """Set when it is removed, which ends its delays and mutes."""
         self._match_count = 0

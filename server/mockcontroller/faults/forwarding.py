@@ -83,7 +83,7 @@ async def inject_into_envelope(
         return None
 
     fault, matched_request = trigger
-    record_hit(fault, matched_request)
+    record_hit(fault, matched_request, envelope)
     actions = FaultActions(controller, quorum)
     if matched_request is layers[0].request:
         return fault, await actions.apply(fault, envelope)
@@ -134,7 +134,8 @@ def _build_envelope_context(broker: NodeState, context: RequestContext) -> Reque
     )
     header_version = broker.schema_set.request_header_version(ApiKey.ENVELOPE, _ENVELOPE_VERSION)
     request = Request(header, header_version, build_envelope(broker, context))
-    return RequestContext(request, Client(f"broker-{broker.node_id}"))
+    # The history lacks this Envelope, so a fault that hits it is recorded with the client's request.
+    return RequestContext(request, Client(f"broker-{broker.node_id}"), on_fault=context.on_fault)
 
 
 def _log_exchange(envelope: RequestContext, reply: Reply) -> None:

@@ -64,7 +64,7 @@ class FaultInjector:
                 return sessionless
             context = sessionless
         context = self._apply_lag(request, context)
-        responder = self._hide_write(request)
+        responder = self._hide_write(request, context)
 
         # A fault may match the request itself or, in an Envelope, the request that it carries.
         reader = self._envelope_reader
@@ -80,7 +80,7 @@ class FaultInjector:
         if trigger is None:
             return responder.answer(context)
         fault, matched_request = trigger
-        record_hit(fault, matched_request)
+        record_hit(fault, matched_request, context)
         if reader is None or forwarded is None or matched_request is layers[0].request:
             return FaultActions(responder, self._quorum).apply(fault, context)
         return apply_inside_envelope(FaultActions(reader, self._quorum), fault, forwarded, context.request.api_version)
@@ -94,6 +94,7 @@ class FaultInjector:
         is_behind = images[fault].end_offset < self._quorum.state.committed.end_offset
         if is_behind and not is_forwarded(request.api):
             fault.stale_count += 1
+            context.report_fault(fault)
             logger.info("%s: %s v%d gets a stale response: %s", request.peer, request.api, request.api_version, fault)
         return replace(context, stale_image=images[fault])
 
@@ -113,13 +114,13 @@ class FaultInjector:
                 if image is not None:
                     yield fault, image
 
-    def _hide_write(self, request: ReceivedRequest) -> Responder:
+    def _hide_write(self, request: ReceivedRequest, context: RequestContext) -> Responder:
         """Return the responder for this request, which hides its change from the brokers that must lag."""
         responder = self._controller
         for fault in self._faults.list_due_stale_reads(request):
             if fault.replica is None:
                 fault.replica = DelayedReplica(self._quorum, fault["stale_read"])
-            responder = HidingResponder(responder, fault, partial(record_hit, fault, request))
+            responder = HidingResponder(responder, fault, partial(record_hit, fault, request, context))
         return responder
 
     def _find_route(self, context: RequestContext) -> Route:
@@ -144,7 +145,8 @@ def build_layer(responder: Responder, context: RequestContext, route: Route) -> 
     return Layer(ReceivedRequest.of(context.request, context.client, responder.node_id), route, can_apply)
 
 
-def record_hit(fault: Fault, request: ReceivedRequest) -> None:
-    """Count and log that the request has triggered the fault."""
+def record_hit(fault: Fault, request: ReceivedRequest, context: RequestContext) -> None:
+    """Count and log that the request has triggered the fault. ``context`` is the request's own, or its Envelope's."""
+    context.report_fault(fault)
     fault.hit()
     logger.info("%s: %s v%d triggers a fault: %s", request.peer, request.api, request.api_version, fault)

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from mockcontroller.exchange.requests import RequestContext
     from mockcontroller.faults.registry import FaultRegistry
     from mockcontroller.node.cluster_faults import ClusterFaults
+    from mockcontroller.node.node_life import NodeStatus, OutsideStatus
     from mockcontroller.node.plan import Plan
     from mockcontroller.node.real_brokers.brokers import RealBrokers
     from mockcontroller.node.real_brokers.leadership import BrokerLeadership
@@ -66,6 +67,11 @@ class BaseCluster(ABC):
 
     @property
     @abstractmethod
+    def responsive_leader_id(self) -> int:
+        """The leader's id, or -1 if there is no leader, or it is paused or has resigned."""
+
+    @property
+    @abstractmethod
     def epoch(self) -> int:
         """The latest leader epoch."""
 
@@ -96,8 +102,8 @@ class BaseCluster(ABC):
 
     @property
     @abstractmethod
-    def paused_ids(self) -> Collection[int]:
-        """The ids of the paused nodes."""
+    def statuses(self) -> Mapping[int, NodeStatus]:
+        """The state of each node and of each real broker, by id."""
 
     @property
     @abstractmethod
@@ -108,6 +114,10 @@ class BaseCluster(ABC):
     @abstractmethod
     def schema_set(self) -> SchemaSet:
         """The messages of an arbitrary node's listeners."""
+
+    @abstractmethod
+    def find_outside_statuses(self, controller_ids: Collection[int]) -> Mapping[int, OutsideStatus]:
+        """Return what is known about these controllers, none of which is a node of this cluster."""
 
     @abstractmethod
     def list_batches(self, offset: int) -> Sequence[Batch]:

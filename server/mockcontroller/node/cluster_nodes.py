@@ -20,10 +20,12 @@ import trio
 from mockcontroller.node.base_cluster import BaseCluster
 from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.node import derive_seed
-from mockcontroller.node.node_life import Action, NodeLife
+from mockcontroller.node.node_life import Action, NodeLife, NodeStatus, OutsideStatus
+from mockcontroller.node.outside_controllers import find_outside_statuses
 from mockcontroller.node.ports import ListenError, NodePorts, close_listeners, hold_ports
 from mockcontroller.node.quorum_wait import QuorumWait
 from mockcontroller.node.running_nodes import RunningNodes
+from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
@@ -86,20 +88,24 @@ class ClusterNodes(BaseCluster):
 
     @property
     def voter_ids(self) -> Collection[int]:
-        return self.state.voter_ids
+        return self._leader_state.voter_ids
 
     @property
     def running_ids(self) -> Collection[int]:
         return self.nodes
 
     @property
-    def paused_ids(self) -> Collection[int]:
-        return self.raft.pauses
+    def statuses(self) -> Mapping[int, NodeStatus]:
+        statuses = {node_id: life.status for node_id, life in self._lives.items()}
+        return statuses | {node_id: runner.status for node_id, runner in self.real_brokers.items()}
 
     @property
     def process_revision(self) -> int:
         incarnations = [node.controller.state.incarnation_id for node in self.nodes.values()]
-        return hash((*incarnations, *self.paused_ids, *(runner.status for runner in self.real_brokers.values())))
+        return hash((*incarnations, *self.statuses.items()))
+
+    def find_outside_statuses(self, controller_ids: Collection[int]) -> Mapping[int, OutsideStatus]:
+        return find_outside_statuses(self._leader_state, controller_ids)
 
     def list_batches(self, offset: int) -> Sequence[Batch]:
         log = self.raft.log
@@ -109,6 +115,10 @@ class ClusterNodes(BaseCluster):
     def active_id(self) -> int:
         """The leader's id, or -1 if there is no leader. It may be a voter that was never started."""
         return self.raft.leader_id
+
+    @property
+    def responsive_leader_id(self) -> int:
+        return self.raft.leader_id if self.raft.has_responsive_leader else NO_LEADER
 
     def committer_of(self, node_id: int) -> HeldCommitter:
         """Return the committer that can hold or fail a node's commits."""

@@ -27,6 +27,20 @@ class NodeStatus(StrEnum):
     STOPPING = "stopping"
 
 
+UP_STATUSES = (NodeStatus.RUNNING, NodeStatus.PAUSED)
+
+
+class OutsideStatus(StrEnum):
+    """What a cluster knows about a voter or a registered controller that is none of its nodes."""
+
+    SIMULATED = "simulated"
+    """A voter that acknowledges every record, as ``--absent-voters up`` has it."""
+    RUNNING = "running elsewhere"
+    ABSENT = "absent"
+    UNKNOWN = "unknown"
+    """Only the leader sees who fetches, and none of the cluster's nodes leads."""
+
+
 class Action(StrEnum):
     """What a program or a fault asks of a node. The node's own task reports ``SERVE`` and ``EXIT``."""
 
@@ -114,7 +128,7 @@ class NodeLife:
     @property
     def is_up(self) -> bool:
         """Whether the node runs or is paused."""
-        return self._status in (NodeStatus.RUNNING, NodeStatus.PAUSED)
+        return self._status in UP_STATUSES
 
     @asynccontextmanager
     async def turn(self) -> AsyncIterator[None]:

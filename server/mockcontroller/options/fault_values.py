@@ -70,7 +70,10 @@ def parse_times(value: object) -> int | None:
     """Parse how often a fault triggers. ``None`` means without limit."""
     if value in (None, "always"):
         return None
-    return parse_positive_integer(value)
+    try:
+        return parse_positive_integer(value)
+    except ValueError as error:
+        raise ValueError(f"{error}, or always") from None
 
 
 def parse_seconds(value: object) -> float:

@@ -55,6 +55,7 @@ def test_waiting_query_returns_the_request_when_it_arrives(port: ControlPortClie
         "client_id": "test",
         "principal": "User:ANONYMOUS",
         "node": cluster["node_id"],
+        "fault": None,
         "body": {"controllerId": 9990},
     }
 

@@ -233,5 +233,5 @@ def test_the_upgrade_view_takes_no_broker_for_a_running_controller():
     assert [row[:4] for row in nodes if row[0] in ("11", "12")] == [
         ("11", "non-voter", "not fetching", "4.0"),
         ("11", "broker", "unfenced", "4.4"),
-        ("12", "broker", "unfenced", "4.4"),
+        ("12", "broker", "paused", "4.4"),
     ]

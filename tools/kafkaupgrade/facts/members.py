@@ -60,6 +60,11 @@ class Member:
         return self.has_down_role and not any(role.running is True for role in self.roles)
 
     @property
+    def is_paused(self) -> bool:
+        """Whether the process is known to be suspended. It then counts as down."""
+        return any(role.is_paused for role in self.roles)
+
+    @property
     def has_down_role(self) -> bool:
         """Whether at least one of the roles is known not to be running."""
         return any(role.running is False for role in self.roles)

@@ -41,6 +41,8 @@ class Controller:
     """Whether it is known to have the patch with any release. Otherwise it has none from 4.4 on, like the fork."""
     follows_trunk: bool = False
     """Whether it rejects feature updates while a voter has no registration. Only a mock can show that."""
+    is_paused: bool = False
+    """Whether its process exists, but is suspended, so that ``running`` is false. Only a mock can show that."""
     new_directory_id: uuid.UUID | None = None
     """The id of its directory, if that differs from the id in the voter set. Such a controller does not vote."""
     has_reported_kraft_version: bool = True
@@ -81,6 +83,8 @@ class Broker:
     rack: str | None = None
     is_silent: bool = False
     """Whether the leader saw no fetch from this broker during the inspection."""
+    is_paused: bool = False
+    """Whether its process exists, but is suspended, so that ``running`` is false. Only a mock can show that."""
     epoch: int | None = None
     """The epoch of its registration, which each start changes."""
     is_fetching: bool = False

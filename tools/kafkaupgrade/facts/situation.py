@@ -182,8 +182,8 @@ class Situation:
         return role.node_id in self.goal.gone and role.running is not True
 
     def is_stale(self, controller: Controller) -> bool:
-        """Return whether the controller is not a voter, is not known to be running, and will not be started."""
-        if controller.node_id in self.voter_ids or controller.running is True:
+        """Return whether the controller is not a voter, is not known to run or be paused, and will not be started."""
+        if controller.node_id in self.voter_ids or controller.running is True or controller.is_paused:
             return False
         return not self._starts_with_its_broker(controller)
 

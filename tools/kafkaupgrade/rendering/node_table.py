@@ -184,6 +184,8 @@ def _classify_state(situation: Situation, role: Controller | Broker) -> str:
 
 def _describe_state(situation: Situation, role: Controller | Broker) -> str:
     """Return the state for the table, with details where the short state alone would mislead."""
+    if role.is_paused:
+        return "paused"
     state = _classify_state(situation, role)
     if state == "unfenced" and role.running is False:
         return "unfenced but not serving"

@@ -17,7 +17,7 @@ from mockcontroller.node.base_cluster import BaseCluster
 from mockcontroller.node.cluster_faults import ClusterFaults
 from mockcontroller.node.errors import ClusterStateError, RealNodeError
 from mockcontroller.node.log_directory import DirectoryChange
-from mockcontroller.node.node_life import Action, NodeStatus, find_next_status
+from mockcontroller.node.node_life import UP_STATUSES, Action, NodeStatus, OutsideStatus, find_next_status
 from mockcontroller.node.node_properties import change_properties
 from mockcontroller.node.ports import ListenError
 from mockcontroller.node.process_runner import close_all, wait_until_all_ready
@@ -76,6 +76,10 @@ class RealCluster(BaseCluster):
         return NO_LEADER if leader is None or leader.is_dying else leader.node_id
 
     @property
+    def responsive_leader_id(self) -> int:
+        return NO_LEADER if self.statuses.get(self.active_id) is NodeStatus.PAUSED else self.active_id
+
+    @property
     def epoch(self) -> int:
         return self._follower.epoch
 
@@ -100,15 +104,17 @@ class RealCluster(BaseCluster):
 
     @property
     def running_ids(self) -> Collection[int]:
-        return self._select_ids(NodeStatus.RUNNING, NodeStatus.PAUSED)
+        return [node_id for node_id, runner in self.runners.items() if runner.status in UP_STATUSES]
 
     @property
-    def paused_ids(self) -> Collection[int]:
-        return self._select_ids(NodeStatus.PAUSED)
+    def statuses(self) -> Mapping[int, NodeStatus]:
+        # During a reset, the plan has nodes without a runner.
+        statuses = dict.fromkeys((node.node_id for node in self.plan.nodes), NodeStatus.DOWN)
+        return statuses | {node_id: runner.status for node_id, runner in self.runners.items()}
 
     @property
     def process_revision(self) -> int:
-        return hash(tuple((node_id, runner.status) for node_id, runner in self.runners.items()))
+        return hash(tuple(self.statuses.items()))
 
     @property
     def schema_set(self) -> SchemaSet:
@@ -122,6 +128,10 @@ class RealCluster(BaseCluster):
             build = "stock" if tools.is_stock else str(tools.distribution.directory)
             processes[str(node_id)] = {"version": tools.version, "build": build, "log": str(runner.process.log_file)}
         return {**super().ready_facts, "real_nodes": processes}
+
+    def find_outside_statuses(self, controller_ids: Collection[int]) -> Mapping[int, OutsideStatus]:
+        """Return that each controller is absent, since real nodes contact only one another."""
+        return dict.fromkeys(controller_ids, OutsideStatus.ABSENT)
 
     def list_batches(self, offset: int) -> Sequence[Batch]:
         return self._follower.list_batches(offset)
@@ -388,9 +398,6 @@ class RealCluster(BaseCluster):
     def _check_status(self, node_id: int, action: Action) -> None:
         status = self.runners[node_id].status if node_id in self.runners else NodeStatus.ABSENT
         find_next_status(f"node {node_id!r}", status, action)
-
-    def _select_ids(self, *statuses: NodeStatus) -> list[int]:
-        return [node_id for node_id, runner in self.runners.items() if runner.status in statuses]
 
     def _list_responsive_controllers(self) -> dict[int, Address]:
         return {

@@ -33,7 +33,7 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
     if situation.facts.quorum.has_leader is False:
         return
 
-    down_members = [member for member in situation.judged_members if _is_down(member)]
+    down_members = [member for member in situation.judged_members if _is_down(member) and not member.is_paused]
     if situation.is_copy:
         # Files show only that such a node's broker is fenced, which files_keep_roles explains.
         down_members = [member for member in down_members if not has_retired_broker(member)]
@@ -48,6 +48,10 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
             advice = Advice.of("start each")
         advice = _add_search_advice(situation, down_members, advice)
         yield Finding(Severity.WARNING, f"Down: {format_names('node', down_ids)}.", advice, node_ids=down_ids)
+
+    if paused_ids := tuple(member.node_id for member in situation.judged_members if member.is_paused):
+        text = f"Paused, and so counted as down: {format_names('node', paused_ids)}."
+        yield Finding(Severity.WARNING, text, Advice.of("resume each before you follow the steps"), node_ids=paused_ids)
 
     ids_by_label: dict[str, list[int]] = {}
     for member in situation.judged_members:
