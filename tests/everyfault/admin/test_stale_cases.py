@@ -13,19 +13,12 @@ from everyfault.report.results import Result
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.command_options import OptionError
 from mockcontroller import every_fault
+from tests.everyfault.admin.quota_client import BROKERS, set_quota
 from tests.support.paths import ROOT
 
 pytest_plugins = ["pytester"]
 
-BROKERS = {"broker_listen": "127.0.0.1:0"}
 CASE = "stale-read@AlterClientQuotas#1"
-
-
-def set_quota(mock, *, is_patient=False):
-    with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
-        admin.alter_client_quotas({"user": "alice"}, {"producer_byte_rate": 1})
-        while not admin.describe_client_quotas({"user": "alice"}):
-            assert is_patient
 
 
 @pytest.mark.parametrize(("is_patient", "seconds", "shown"), [(False, 60, "false-failure 20/20"), (True, 0.05, "ok")])

@@ -67,10 +67,12 @@ def test_options_copied_from_a_narrow_terminal_select_the_case(read_arguments):
     assert read_arguments(find_options(output)) == ["--faults", CASE]
 
 
-@pytest.mark.parametrize("record_count", [3, None], ids=["application", "admin client"])
-def test_options_in_report_files_select_the_case(read_arguments, record_count, tmp_path):
+@pytest.mark.parametrize(
+    ("record_count", "case"), [(3, CASE), (None, "drop=after times=2@Metadata#1")], ids=["application", "admin client"]
+)
+def test_options_in_report_files_select_the_case(read_arguments, record_count, case, tmp_path):
     reports = ReportOptions("text", junit_xml=str(tmp_path / "junit.xml"), html=str(tmp_path / "page.html"))
-    results = [result._replace(outcome=Outcome.HUNG) for result in REPORT.results]
+    results = [build_loss(name=case)._replace(outcome=Outcome.HUNG)]
 
     assert reports.write_files(REPORT._replace(results=results, record_count=record_count), "relay") == []
 
@@ -78,7 +80,7 @@ def test_options_in_report_files_select_the_case(read_arguments, record_count, t
     failure = ElementTree.parse(tmp_path / "junit.xml").find("testcase/failure").text
     for text in (page, failure):
         assert "your own command, in place of any --faults, --pairs or --repeat" in text
-        assert read_arguments(find_options(text)) == ["--faults", CASE]
+        assert read_arguments(find_options(text)) == ["--faults", case]
 
 
 def test_browser_shows_options_that_select_the_case(read_arguments, browser, tmp_path):

@@ -200,6 +200,7 @@ class _Trial:
             advisories=[*false_failures, *advisories.results],
             not_run=runs.not_run,
             output_limits=list(judge.describe_output_limits(runs.cases)),
+            advisories_not_run=advisories.not_run,
         )
 
     def _list_warnings(self) -> list[str]:

@@ -78,11 +78,6 @@ class Injection(NamedTuple):
         return None
 
     @property
-    def headings(self) -> tuple[str, str]:
-        """The row heading (the request) and the column heading (the fault) in the result table of an admin client."""
-        return str(self.point), self.fault
-
-    @property
     def reaches_application(self) -> bool:
         """Whether the application's own code must handle this fault, since a retry by its client cannot hide it."""
         return False
@@ -142,6 +137,12 @@ Case = tuple[Injection, ...]
 def format_case(case: Case) -> str:
     """Format a case in ``--faults`` syntax: ``elect@UnregisterController#1``, with a plus between injections."""
     return "+".join(map(str, case))
+
+
+def split_case_name(name: str) -> list[tuple[str, str]]:
+    """Return the fault and the point of each injection in a result of `format_case`."""
+    parts = (text.rpartition("@") for text in name.split("+"))
+    return [(fault, point) for fault, _, point in parts]
 
 
 class BaselineRequest(NamedTuple):

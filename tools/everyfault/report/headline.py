@@ -60,8 +60,10 @@ def state_verdict(report: Report) -> Label:
     if report.risks:
         return Label(f"{subject} passes with {_name_risks(report.risks)}.", Tone.WARNING)
     passed_count = sum(result.is_counted for result in report.results)
-    sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}."
-    return Label(sentence, Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
+    sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}"
+    if warning_count := len(report.failed_advisories):
+        return Label(f"{sentence}, but has a warning in {format_count(warning_count, 'further case')}.", Tone.WARNING)
+    return Label(f"{sentence}.", Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
 
 
 def qualify_verdict(report: Report) -> Iterator[str]:

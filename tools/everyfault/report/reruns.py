@@ -37,7 +37,7 @@ def format_case_options(result: Result) -> str:
 
 def select_case(result: Result) -> dict[str, object]:
     """Return the keywords of ``every_fault`` that run only this case."""
-    if result.wrong == result.tries:
+    if result.right or result.wrong == result.tries:
         return {"faults": result.name}
     # An intermittent failure needs several runs to reproduce.
     return {"faults": result.name, "repeat": _INTERMITTENT_REPEAT}

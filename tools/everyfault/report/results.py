@@ -253,6 +253,8 @@ class Report(NamedTuple):
     """Whether the client is a Python function. The report then gives no command-line options to reproduce a case."""
     output_limits: Sequence[str] = ()
     """Sentences about the parts of an admin client's output that the default comparison has not judged."""
+    advisories_not_run: Sequence[str] = ()
+    """The names of the default cases of ``stale-read`` that have no result, since the trial has ended early."""
 
     @property
     def judged(self) -> list[str]:
@@ -270,6 +272,11 @@ class Report(NamedTuple):
     def wrong(self) -> list[Result]:
         """The cases in which the client behaved incorrectly."""
         return [result for result in self.results if not result.right]
+
+    @property
+    def failed_advisories(self) -> list[Result]:
+        """The advisory cases in which the client has failed. Each is a warning."""
+        return [result for result in self.advisories if not result.right]
 
     @property
     def failing_risks(self) -> list[Risk]:
@@ -352,8 +359,8 @@ class Report(NamedTuple):
         offline_count = sum(bool(result.offline) for result in self.results)
         if offline_count:
             totals.append(f"{offline_count} {OFFLINE}")
-        if warning_count := sum(not result.right for result in self.advisories):
-            totals.append(format_count(warning_count, "warning"))
+        if self.failed_advisories:
+            totals.append(format_count(len(self.failed_advisories), "warning"))
         if self.not_run:
             totals.append(f"{len(self.not_run)} not run")
         if self.risks:

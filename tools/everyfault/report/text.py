@@ -14,6 +14,7 @@ from rich.table import Table
 from rich.text import Text
 
 from everyfault.process.client_output import label_last_lines, strip_control_codes
+from everyfault.report.case_grid import Cell, Grid, build_grid
 from everyfault.report.cause_groups import CauseGroup, describe_further_case, group_by_cause
 from everyfault.report.headline import Tone, explain_case, label_result, qualify_verdict, state_verdict
 from everyfault.report.reruns import list_rerun_lines
@@ -35,22 +36,18 @@ def print_report(report: Report, console: Console) -> None:
     """Print a report."""
     if report.record_count is None:
         blocks = _list_admin_blocks(report)
-        tone = Tone.BAD if report.wrong or report.error else Tone.GOOD
     else:
         blocks = _list_application_lines(report, console.width)
-        tone = state_verdict(report).tone
     for block in blocks:
         # A line that the terminal wraps can still be copied whole.
         console.print(block, soft_wrap=isinstance(block, Text))
-    console.print(Text(report.format_totals(), f"bold {_STYLES[tone]}"), soft_wrap=True)
+    console.print(Text(report.format_totals(), f"bold {_STYLES[state_verdict(report).tone]}"), soft_wrap=True)
 
 
 def _list_admin_blocks(report: Report) -> Iterator[Text | Table]:
-    cells = {result.case[0].headings: _format_cell(result) for result in report.results if len(result.case) == 1}
-    for result in report.advisories:
-        cells[result.case[0].headings] = _format_cell(result) if result.right else Text("warning", "yellow")
-    if cells:
-        yield _build_table(cells)
+    grid = build_grid(report)
+    if grid.cells:
+        yield _build_table(grid)
     for result in report.wrong:
         details = (*result.difference[:MAX_SHOWN_ITEMS], *label_last_lines(result.output))
         yield from _list_case_lines(result, (Text(line, "dim") for line in details), report)
@@ -151,18 +148,20 @@ def _list_cases(results: Sequence[Result], report: Report, width: int) -> Iterat
         yield Text.assemble((label.text.ljust(label_width), _STYLES[label.tone]), text, (result.name, "dim"))
 
 
-def _build_table(cells: dict[tuple[str, str], Text]) -> Table:
-    points = dict.fromkeys(point for point, _ in cells)
-    faults = dict.fromkeys(fault for _, fault in cells)
+def _build_table(grid: Grid) -> Table:
     table = Table(box=None, pad_edge=False, padding=(0, _GAP, 0, 0))
-    for heading in ("request", *faults):
+    for heading in ("request", *grid.faults):
         table.add_column(heading, no_wrap=True)
-    for point in points:
-        table.add_row(Text(point), *(cells.get((point, fault), "") for fault in faults))
+    for point in grid.points:
+        table.add_row(Text(point), *(_format_cell(grid.cells.get((point, fault))) for fault in grid.faults))
     return table
 
 
-def _format_cell(result: Result) -> Text:
-    if not result.is_counted:
-        return Text(result.shown, "dim")
-    return Text(result.shown, "green" if result.right else "red")
+def _format_cell(cell: Cell | None) -> Text:
+    if cell is None:
+        return Text()
+    if cell.is_warning:
+        return Text(cell.label, "yellow")
+    if cell.result is None or not cell.result.is_counted:
+        return Text(cell.label, "dim")
+    return Text(cell.label, "green" if cell.result.right else "red")

@@ -6,15 +6,18 @@ Each cell links to the details of its case, which are hidden until then.
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Iterator
+from collections.abc import Mapping, Sequence
 from html import escape
 from typing import NamedTuple
 
 from everyfault.cases.outcomes import MEANINGS, Outcome
+from everyfault.cases.points import split_case_name
 from everyfault.process.client_output import label_last_lines
+from everyfault.report.case_grid import NOT_RUN, WARNING, Cell, Grid, build_grid, list_cells
+from everyfault.report.fault_effects import explain_fault
 from everyfault.report.html.run_details import render_output, render_requests
 from everyfault.report.reruns import RERUN_ADVICE, format_case_options
-from everyfault.report.results import OFFLINE, OFFLINE_MEANING, Report, Result
+from everyfault.report.results import OFFLINE, OFFLINE_MEANING, Report
 from everyfault.report.sentences import describe_result
 from kafkaproto.common.wording import format_count
 
@@ -28,6 +31,7 @@ _SEVERITIES = {
     Outcome.WRONG_OUTPUT: "critical",
     Outcome.NOT_MET: "untested",
 }
+_NO_CASE = '<span class="badge untested" title="no case">&ndash;</span>'
 
 
 class _LegendEntry(NamedTuple):
@@ -37,45 +41,63 @@ class _LegendEntry(NamedTuple):
 
 
 def render_admin_report(report: Report) -> str:
-    """Return the HTML below the headline: the totals, the result tables, the legend and the details of each case."""
-    counts = Counter(map(_get_severity, report.results))
-    counts["not run"] = len(report.not_run)
-    labels = [*dict.fromkeys(_SEVERITIES.values()), "not run"]
+    """Return the HTML below the headline: the totals, the result tables, the legends and the details of each case."""
+    cells = list_cells(report)
+    counts = Counter(map(_get_severity, cells))
+    labels = [*dict.fromkeys(_SEVERITIES.values()), WARNING, NOT_RUN]
     totals = ", ".join(f"{counts[label]} {label}" for label in labels if counts[label])
     notes = "".join(f'<p class="warning">{escape(note)}</p>' for note in (report.error, *report.notes) if note)
     selection_style = "".join(
         f"main:has(> #case-{case_index}:target) #cell-{case_index} "
         "{ outline: 3px solid CanvasText; outline-offset: 1px; }\n"
-        for case_index in range(len(report.results))
+        for case_index in range(len(cells))
     )
-    cases = "".join(_render_case(case_index, result) for case_index, result in enumerate(report.results))
-    case_count = format_count(len(report.results), "case")
+    links = {cell.name: _render_link(case_index, cell) for case_index, cell in enumerate(cells)}
+    cases = "".join(_render_case(case_index, cell) for case_index, cell in enumerate(cells))
     return f"""
   <style>{selection_style}</style>
-  <p>{case_count} in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
+  <p>{_count_cases(report)} in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
   {notes}
-  {"".join(_render_tables(report))}
-  {_render_legend()}
-  {cases}"""
+  {_render_grid(build_grid(report), links)}
+  {_render_pairs(links)}
+  {cases}
+  {_render_fault_legend(cells)}
+  {_render_legend()}"""
 
 
-def _render_tables(report: Report) -> Iterator[str]:
-    """Yield the table of the cases with one fault, and that of the cases with two."""
-    links = {result.name: _render_link(case_index, result) for case_index, result in enumerate(report.results)}
-    singles = {result.case[0].headings: links[result.name] for result in report.results if len(result.case) == 1}
-    faults = list(dict.fromkeys(fault for _, fault in singles))
-    if singles:
-        headings = "".join(f"<th>{escape(heading)}</th>" for heading in ("request", *faults))
-        rows = ""
-        for point in dict.fromkeys(point for point, _ in singles):
-            row_links = [singles.get((point, fault), "") for fault in faults]
-            cells = "".join(f"<td>{link}</td>" for link in row_links)
-            rows += f"<tr><td>{escape(point)}</td>{cells}</tr>"
-        yield f'<section><table id="points"><tr>{headings}</tr>{rows}</table></section>'
-    pairs = [result for result in report.results if len(result.case) > 1]
-    if pairs:
-        rows = "".join(f"<tr><td>{escape(pair.name)}</td><td>{links[pair.name]}</td></tr>" for pair in pairs)
-        yield f'<section><table id="pairs"><tr><th>two faults</th><th>result</th></tr>{rows}</table></section>'
+def _count_cases(report: Report) -> str:
+    cases = format_count(len(report.results) + len(report.not_run), "case")
+    advisory_count = len(report.advisories) + len(report.advisories_not_run)
+    return f"{cases}, and {advisory_count} that can only warn," if advisory_count else cases
+
+
+def _render_grid(grid: Grid, links: Mapping[str, str]) -> str:
+    """Return the table of the cases with one fault. ``links`` has the HTML of each case by its name."""
+    if not grid.cells:
+        return ""
+    headings = "".join(f'<th title="{escape(explain_fault(fault))}">{escape(fault)}</th>' for fault in grid.faults)
+    rows = ""
+    for point in grid.points:
+        cells = [grid.cells.get((point, fault)) for fault in grid.faults]
+        columns = "".join(f"<td>{_NO_CASE if cell is None else links[cell.name]}</td>" for cell in cells)
+        rows += f"<tr><td>{escape(point)}</td>{columns}</tr>"
+    return f'<section><table id="points"><tr><th>request</th>{headings}</tr>{rows}</table></section>'
+
+
+def _render_pairs(links: Mapping[str, str]) -> str:
+    names = [name for name in links if len(split_case_name(name)) > 1]
+    if not names:
+        return ""
+    rows = "".join(f"<tr><td>{escape(name)}</td><td>{links[name]}</td></tr>" for name in names)
+    return f'<section><table id="pairs"><tr><th>two faults</th><th>result</th></tr>{rows}</table></section>'
+
+
+def _render_fault_legend(cells: Sequence[Cell]) -> str:
+    faults = dict.fromkeys(fault for cell in cells for fault, _ in split_case_name(cell.name))
+    rows = "".join(f"<tr><td>{escape(fault)}</td><td>{escape(explain_fault(fault))}</td></tr>" for fault in faults)
+    note = "<small>API#2 is the client's second request of that API; a broker forwards a write in an Envelope</small>"
+    header = "<tr><th>fault</th><th>what happens</th></tr>"
+    return f'<section><h2>Faults {note}</h2><table id="fault-legend">{header}{rows}</table></section>'
 
 
 def _list_legend_entries() -> list[_LegendEntry]:
@@ -97,38 +119,62 @@ def _list_legend_entries() -> list[_LegendEntry]:
         Outcome.HALF_DONE.shown, severity="passed", meaning="it failed since one item was permanently rejected"
     )
     offline = _LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING)
-    return [ok, passing_failure, passing_part, *entries.values(), offline]
+    warning = _LegendEntry(
+        WARNING, severity=WARNING, meaning="it failed in a default case that does not fail the trial"
+    )
+    not_run = _LegendEntry(NOT_RUN, severity=NOT_RUN, meaning="--fail-fast or an interruption ended the trial before")
+    no_case = _LegendEntry("&ndash;", severity="untested", meaning="the fault does not apply, or was not selected")
+    return [ok, passing_failure, passing_part, warning, *entries.values(), offline, not_run, no_case]
 
 
 def _render_legend() -> str:
     entries = _list_legend_entries()
     rows = "".join(
-        f'<tr><td><span class="badge {severity}">{label}</span></td><td>{severity}</td><td>{meaning}</td></tr>'
+        f'<tr><td><span class="{_format_classes(severity)}">{label}</span></td>'
+        f"<td>{severity}</td><td>{meaning}</td></tr>"
         for label, severity, meaning in entries
     )
     note = "<small>2/3 means that 2 of 3 runs failed</small>"
     header = "<tr><th>result</th><th>severity</th><th>what the client did</th></tr>"
-    return f'<section><h2>Legend {note}</h2><table id="legend">{header}{rows}</table></section>'
+    return f'<section><h2>Results {note}</h2><table id="legend">{header}{rows}</table></section>'
 
 
-def _get_severity(result: Result) -> str:
-    if not result.is_counted:
+def _get_severity(cell: Cell) -> str:
+    if cell.result is None:
+        return NOT_RUN
+    if cell.is_warning:
+        return WARNING
+    if not cell.result.is_counted:
         return "untested"
-    return "passed" if result.right else _SEVERITIES[result.outcome]
+    return "passed" if cell.result.right else _SEVERITIES[cell.result.outcome]
 
 
-def _render_link(case_index: int, result: Result) -> str:
-    severity = _get_severity(result)
-    return f'<a id="cell-{case_index}" class="badge {severity}" href="#case-{case_index}">{result.shown}</a>'
+def _format_classes(severity: str) -> str:
+    return f"badge {severity.replace(' ', '-')}"
 
 
-def _render_case(case_index: int, result: Result) -> str:
+def _render_link(case_index: int, cell: Cell) -> str:
+    classes = _format_classes(_get_severity(cell))
+    if cell.result is None:
+        return f'<span class="{classes}">{cell.label}</span>'
+    return f'<a id="cell-{case_index}" class="{classes}" href="#case-{case_index}">{cell.label}</a>'
+
+
+def _render_case(case_index: int, cell: Cell) -> str:
+    result = cell.result
+    if result is None:
+        return ""
+    effects = "".join(
+        f"<p>At <code>{escape(point)}</code>: {escape(explain_fault(fault))}.</p>"
+        for fault, point in split_case_name(cell.name)
+    )
     evidence = "\n".join((*result.difference, *label_last_lines(result.output)))
-    severity = _get_severity(result)
+    severity = _get_severity(cell)
     return f"""
   <section class="case" id="case-{case_index}">
     <h2>{escape(result.name)}</h2>
-    <p><span class="badge {severity}">{severity}</span> {escape(describe_result(result))}</p>
+    {effects}
+    <p><span class="{_format_classes(severity)}">{severity}</span> {escape(describe_result(result))}</p>
     <pre>{escape(evidence)}</pre>
     {render_output(result)}
     <p><strong>To reproduce:</strong> {RERUN_ADVICE}</p>

@@ -65,7 +65,8 @@ def _render_request(request: RequestShape, start_time: float, event: Event | Non
         (f"outcome {style}", outcome),
         ("muted", f"node {request['node']}"),
     ]
-    if event is not None and event.is_fault:
+    is_hit = request.get("fault") is not None if event is None else event.is_fault
+    if is_hit:
         columns.append(("badge warning", "the fault"))
     if event is not None and event.loss:
         columns.append(("bad", event.loss))
