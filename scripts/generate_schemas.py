@@ -116,7 +116,8 @@ def render_control_description() -> str:
         "info": {
             "title": "mock-controller",
             "version": "1",
-            "description": "Creates clusters of mock controllers, injects faults into them, and inspects them.",
+            "description": "Creates clusters of mock controllers, injects faults into them, and inspects them. "
+            "Each successful response has the header Mock-Instance. A request with another value there gets 412.",
         },
         "paths": paths,
         "components": {"schemas": dict(sorted(builder.components.items()))},

@@ -35,11 +35,13 @@ class ControllerStatusShape(TypedDict):
 
     ``status`` is that of its node. Without a node in this cluster, it is simulated, running elsewhere, absent or
     unknown. A registration is stale if its controller has ended, and is neither a voter nor decommissioned.
+    ``votes`` is true for a voter that responds, unless it has a new disk, which makes it an observer.
     """
 
     id: int
     status: str
-    responds: bool
+    votes: bool
+    has_new_disk: bool
     is_voter: bool
     is_stale: bool
     is_decommissioned: bool
@@ -48,7 +50,7 @@ class ControllerStatusShape(TypedDict):
 class StatusShape(TypedDict):
     """The nodes and the quorum.
 
-    ``leader_id`` is -1 without a leader, and while the leader is paused or has resigned. A leader that
+    ``leader_id`` is -1 if there is no leader, or it is paused or has resigned. A leader that
     ``lacks_majority`` commits nothing, and resigns after a timeout.
     """
 
@@ -71,7 +73,8 @@ def summarize_status(cluster: BaseCluster) -> StatusShape:
             {
                 "id": node_id,
                 "status": controller.status.value,
-                "responds": controller.responds,
+                "votes": controller.votes,
+                "has_new_disk": controller.new_directory_id is not None,
                 "is_voter": controller.is_voter,
                 "is_stale": controller.is_stale,
                 "is_decommissioned": controller.is_decommissioned,

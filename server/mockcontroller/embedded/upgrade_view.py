@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple, cast
 
 from kafkaproto.common.command_options import OptionError
+from kafkaproto.common.wording import format_names
 from kafkaproto.kraft.diagnosis.blockers import rules_if_checked
 from kafkaproto.kraft.diagnosis.remedies import Connection
 from kafkaupgrade.assessment import plan_upgrade
@@ -16,6 +17,7 @@ from kafkaupgrade.facts.image_facts import build_facts
 from kafkaupgrade.facts.roles import Broker, Controller
 from kafkaupgrade.facts.unknown import Unknown
 from kafkaupgrade.inspection.file_facts import add_listed_controllers
+from kafkaupgrade.planning.steps import Step
 from kafkaupgrade.rendering.headlines import describe_prediction
 from kafkaupgrade.rendering.json_report import list_obstacles_json, validate_target
 from kafkaupgrade.rendering.report import build_sections, iter_text_lines
@@ -24,9 +26,11 @@ from mockcontroller.handlers.update_features import build_feature_context
 from mockcontroller.node.cluster import Cluster
 from mockcontroller.node.cluster_status import describe_controllers, lacks_majority, list_silent_broker_ids
 from mockcontroller.node.node_life import UP_STATUSES, NodeStatus, OutsideStatus
+from mockcontroller.state.raft import UNKNOWN_ADDRESS
 
 if TYPE_CHECKING:
     from kafkaproto.kraft.metadata.image import Image
+    from kafkaproto.kraft.metadata.quorum import Voter
     from mockcontroller.embedded.json_views import UpgradeShape
     from mockcontroller.node.base_cluster import BaseCluster
     from mockcontroller.node.real_nodes.cluster import RealCluster
@@ -103,9 +107,14 @@ class UpgradeView:
             assessment = plan_upgrade(self._build_facts(), self._goal)
         except GoalError as error:
             raise OptionError(str(error)) from None
+        if self._paused_ids:
+            # The planner's steps would start a paused node, which is not possible.
+            text = f"Resume {format_names('node', sorted(self._paused_ids))}. The further steps are known only then."
+            assessment = replace(assessment, steps=(Step(command="", about=text, needs_decision=True),))
+        has_metadata = self._image.features.metadata_version is not None
         return {
             "blocked": bool(assessment.blockers),
-            "headline": describe_prediction(assessment),
+            "headline": describe_prediction(assessment) if has_metadata else "No metadata is committed yet",
             "lines": list(iter_text_lines(assessment)),
             "obstacles": list(list_obstacles_json(assessment, validate_target(assessment.situation))),
             "sections": [section.as_json() for section in build_sections(assessment)],
@@ -116,7 +125,7 @@ class UpgradeView:
         facts = replace(
             facts,
             cluster_id=self._cluster_id,
-            quorum=replace(facts.quorum, has_leader=self._leader_id is not None),
+            quorum=replace(facts.quorum, has_leader=self._leader_id is not None, voters=_omit_placeholders(facts)),
             brokers={node_id: self._add_broker_state(broker) for node_id, broker in facts.brokers.items()},
             static_configs={
                 node_id: StaticConfig(current=values, next=values)
@@ -156,6 +165,7 @@ class UpgradeView:
         return replace(
             controller,
             is_paused=node_id in self._paused_ids,
+            new_directory_id=self._controller_statuses[node_id].new_directory_id,
             ranges=config.facts.feature_ranges(),
             patched=config.behaviour.patched,
             follows_trunk=config.behaviour.follows_trunk,
@@ -167,6 +177,17 @@ class UpgradeView:
         if controller is None:
             return False
         return _NOT_SEEN if controller.status is OutsideStatus.UNKNOWN else controller.responds
+
+
+def _omit_placeholders(facts: ClusterFacts) -> tuple[Voter, ...] | Unknown:
+    """Return the voters without the address that the mock records for one that it simulates."""
+    voters = facts.quorum.voters
+    if isinstance(voters, Unknown):
+        return voters
+    return tuple(
+        voter._replace(endpoints=tuple(endpoint for endpoint in voter.endpoints if endpoint[1:] != UNKNOWN_ADDRESS))
+        for voter in voters
+    )
 
 
 def _build_goal(node: NodeConfig, release_version: str | None) -> Goal:

@@ -197,7 +197,7 @@ class FaultActions:
                 await self._quorum.kill(node_to_kill)
         except ValueError as error:
             logger.warning("the fault %s changed nothing: %s", fault, error)
-            fault.warning = f"it changed nothing: {error}"
+            fault.warning = fault.warning or f"at hit {fault.hits}: {error}"
 
     def _reject(self, context: RequestContext, code: ErrorCode, message: str = _DEFAULT_ERROR_MESSAGE) -> Reply:
         request = context.request

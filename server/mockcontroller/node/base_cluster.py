@@ -13,6 +13,8 @@ from mockcontroller.node.notifier import Notifier
 from mockcontroller.options.listener_config import loopback_of
 
 if TYPE_CHECKING:
+    from uuid import UUID
+
     from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.kraft.metadata.log import Batch
     from kafkaproto.protocol.addresses import Address
@@ -103,7 +105,12 @@ class BaseCluster(ABC):
     @property
     @abstractmethod
     def statuses(self) -> Mapping[int, NodeStatus]:
-        """The state of each node and of each real broker, by id."""
+        """The state of each node and of each real broker, by id. It may also have deleted nodes."""
+
+    @property
+    @abstractmethod
+    def directory_ids(self) -> Mapping[int, UUID]:
+        """The id of the metadata directory of each node that runs or is paused."""
 
     @property
     @abstractmethod

@@ -28,6 +28,8 @@ from mockcontroller.node.running_nodes import RunningNodes
 from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
+    from uuid import UUID
+
     from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.kraft.metadata.log import Batch
     from mockcontroller.exchange.requests import RequestContext
@@ -98,6 +100,10 @@ class ClusterNodes(BaseCluster):
     def statuses(self) -> Mapping[int, NodeStatus]:
         statuses = {node_id: life.status for node_id, life in self._lives.items()}
         return statuses | {node_id: runner.status for node_id, runner in self.real_brokers.items()}
+
+    @property
+    def directory_ids(self) -> Mapping[int, UUID]:
+        return {node_id: member.directory_id for node_id, member in self.raft.members.items()}
 
     @property
     def process_revision(self) -> int:

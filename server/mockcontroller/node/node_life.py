@@ -28,13 +28,14 @@ class NodeStatus(StrEnum):
 
 
 UP_STATUSES = (NodeStatus.RUNNING, NodeStatus.PAUSED)
+"""The states of a node that has started, and has not begun to stop."""
 
 
 class OutsideStatus(StrEnum):
-    """What a cluster knows about a voter or a registered controller that is none of its nodes."""
+    """What a cluster knows about a voter or a registered controller that is not one of its nodes."""
 
     SIMULATED = "simulated"
-    """A voter that acknowledges every record, as ``--absent-voters up`` has it."""
+    """A voter that acknowledges every record, because of ``--absent-voters up``."""
     RUNNING = "running elsewhere"
     ABSENT = "absent"
     UNKNOWN = "unknown"

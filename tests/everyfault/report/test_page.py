@@ -9,9 +9,11 @@ from selenium import webdriver
 from selenium.webdriver.common.by import By
 from selenium.webdriver.common.keys import Keys
 
+from everyfault.report.fault_effects import EFFECTS, explain_fault
 from everyfault.report.page import write_page
 from kafkaproto.client import ClientConfig, blocking
 from mockcontroller import MockCluster, every_fault
+from mockcontroller.options.faults import ACTIONS
 from tests.everyfault.admin.quota_client import BROKERS, set_quota
 from tests.support.browser import (
     fits_its_window,
@@ -105,13 +107,14 @@ def test_passing_case_is_reproduced_without_repeats(page):
 def test_failed_stale_read_has_a_column_and_details_below_a_headline_that_warns(browser, tmp_path):
     show(browser, every_fault(set_quota, **BROKERS), tmp_path)
 
-    wait_for_text(browser, "h1.warning", "passes 14 of 14 cases, but has a warning in 1 further case.")
+    wait_for_text(browser, "h1.warning", "passes 14 of 14 cases, but has a warning in 1 advisory case.")
     assert read_texts(browser, "#points th")[-1] == "stale-read"
     wait_for_text(browser, "#points a", "warning").click()
     wait_for_text(browser, ".case:target", "it failed although the change was made")
     assert list_hit_apis(browser) == ["AlterClientQuotas", "DescribeClientQuotas"]
 
     browser.find_element(By.XPATH, "//tr[td='Envelope#1']//a").click()
+    wait_for_text(browser, ".case:target", "between the controller and the broker that forwards the marked request")
     assert list_hit_apis(browser) == ["AlterClientQuotas"]
 
 
@@ -131,9 +134,16 @@ def test_fault_that_is_no_default_is_explained_by_its_parameters(browser, tmp_pa
     show(browser, every_fault(unregister_without_retries, register=[f"{STALE_ID}=4.0"], faults=faults), tmp_path)
 
     delay, error = read_texts(browser, "#fault-legend td:last-child")
-    assert delay == "delay=SECONDS: delay the request by this many seconds"
-    assert "reject the request" in error
-    assert "trigger this many times" in error
+    assert delay == "the request is delayed by 0.01 s"
+    assert error.startswith(
+        "the request gets the error REQUEST_TIMED_OUT, and changes nothing; this happens at up to 2"
+    )
+
+
+def test_every_action_that_a_case_can_have_is_explained():
+    # An edit needs an API among its parameters, which --faults does not take.
+    assert {name.partition("=")[0] for name in EFFECTS} == ACTIONS - {"edit"} | {"node", "times"}
+    assert explain_fault("stale-read=2 node=3001").endswith("only 2 s after its response; only broker 3001 lags")
 
 
 def test_legend_shows_the_severity_of_an_outcome(page: webdriver.Chrome) -> None:

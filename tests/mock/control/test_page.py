@@ -68,7 +68,7 @@ def count_state_downloads(page):
 
 def test_page_shows_registrations_brokers_and_topics(page):
     kafka_4_0_levels = "7 (3.3-IV3) to 25 (4.0-IV3)"
-    wait_for_text(page, "#registrations tr", f"9990 stale absent {kafka_4_0_levels}")
+    wait_for_text(page, "#registrations tr", f"9990 stale, absent {kafka_4_0_levels}")
     wait_for_text(page, "#brokers tr", "unfenced")
     wait_for_text(page, "#topics tr", "orders 6 1 in sync")  # six partitions of one replica
 
@@ -134,6 +134,36 @@ def test_every_panel_shows_a_paused_node_as_paused(page):
     wait_for_node(page, 3002, "running, follower")
 
 
+def test_tab_leads_from_a_pressed_button_to_the_next_one(page):
+    page.find_element(By.XPATH, "//tr[td='3001']//button[text()='Pause']").send_keys(Keys.ENTER)
+    wait_for_node(page, 3001, "paused")
+
+    ActionChains(page).send_keys(Keys.TAB, Keys.ENTER).perform()
+
+    wait_for_node(page, 3001, "running")
+
+
+def test_voter_with_a_new_disk_is_shown_as_an_observer(page, port, cluster):
+    path = f"/clusters/{cluster['id']}/nodes"
+    port.request("POST", f"{path}/3002/kill")
+    port.request("DELETE", f"{path}/3002")
+    port.request("POST", path, {"node": "3002=4.4"})
+
+    wait_for_node(page, 3002, "running, observer with a new disk")
+    wait_for_text(page, "#quorum", "Voters that respond: 2 of 3")
+
+
+def test_panel_whose_data_is_late_is_dimmed(page):
+    wait_for_text(page, "#verdict", "blocked")
+    page.execute_script("""
+    const send = fetch;
+    window.fetch = (path, options) => path.endsWith("/upgrade") ? new Promise(() => {}) : send(path, options);
+    """)
+    click_action(page, 3002, "Kill")
+    verdict = wait_for_text(page, "section[aria-busy=true] > details", "blocked")
+    assert float(verdict.value_of_css_property("opacity")) < 1
+
+
 def test_stopped_node_can_be_started_again(page):
     assert list_enabled_actions(page, 3001) == ["Stop", "Kill", "Pause", "Elect"]
     click_action(page, 3001, "Stop")
@@ -145,7 +175,7 @@ def test_stopped_node_can_be_started_again(page):
 
 
 def test_lost_majority_is_in_view_and_no_topic_is_in_sync(browser, port):
-    cluster = port.start_cluster(nodes=THREE_VOTERS, broker_listen="127.0.0.1:0", topic="orders:6:3")
+    cluster = port.start_cluster(nodes=THREE_VOTERS, broker_listen="127.0.0.1:0", topic=["orders:6:3", "local:1"])
     browser.get(port.url)
     click_action(browser, 3001, "Kill")
     click_action(browser, 3002, "Kill")
@@ -156,6 +186,7 @@ def test_lost_majority_is_in_view_and_no_topic_is_in_sync(browser, port):
     assert "the last committed one" in quorum.text
     assert is_in_view(quorum)
     wait_for_text(browser, "#topics tr", "orders 6 3 6 with a replica that does not respond")
+    wait_for_text(browser, "#topics tr", "local 1 1 last known: in sync")
     wait_for_text(browser, "#verdict", ": blocked")
     assert port.request("GET", f"/clusters/{cluster['id']}").body["node_id"] == -1
 
@@ -164,7 +195,7 @@ def test_rejected_node_action_is_reported_in_its_row(browser, port):
     port.start_cluster(nodes=THREE_VOTERS, killed=[3001, 3002])
     browser.get(port.url)
     click_action(browser, 3000, "Elect")
-    wait_for_node(browser, 3000, "Elect failed: node 3000 has no majority of the voters")
+    wait_for_node(browser, 3000, ": node 3000 has no majority of the voters")
 
 
 def test_opened_request_has_its_correlation_id(page, cluster):
@@ -186,7 +217,7 @@ def test_fault_shows_why_it_has_changed_nothing(page, cluster):
     wait_for_text(page, "#faults tr", "elect=3002")
     with connect(cluster) as connection:
         connection.sendall(API_VERSIONS_FRAME)
-        wait_for_text(page, "#faults .warning", "it changed nothing: cannot elect: node 3002 is down")
+        wait_for_text(page, "#faults .warning", "Warning: at hit 1: cannot elect: node 3002 is down")
 
 
 def test_listed_fault_can_be_injected_again_and_a_double_click_injects_it_once(page, port, cluster):
@@ -277,4 +308,4 @@ def test_page_shows_a_broker_only_node_beside_its_stale_controller_registration(
     port.start_cluster(nodes="1=4.4,11=4.4/roles=broker", register="11=4.4")
     browser.get(port.url)
     wait_for_text(browser, "#nodes tr", "11 broker running")
-    wait_for_text(browser, "#registrations tr", "11 stale absent")
+    wait_for_text(browser, "#registrations tr", "11 stale, absent")

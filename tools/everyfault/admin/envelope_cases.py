@@ -13,15 +13,13 @@ from typing import TYPE_CHECKING, cast
 
 from everyfault.cases.fault_specs import LOST_ENVELOPE, FaultSpec
 from everyfault.cases.outcomes import MEANINGS, Outcome
-from everyfault.cases.points import BaselineRequest, Case, Point
+from everyfault.cases.points import ENVELOPE_API, BaselineRequest, Case, Point
 from everyfault.report.results import Result
 from mockcontroller.options.api_names import api_keys, is_forwarded, is_metadata_write
 
 if TYPE_CHECKING:
     from kafkaproto.messages import EnvelopeRequest
     from mockcontroller.exchange.received import ReceivedRequest
-
-ENVELOPE_API = "Envelope"
 
 
 def map_envelopes(requests: Sequence[BaselineRequest]) -> dict[BaselineRequest, str]:

@@ -18,7 +18,6 @@ from everyfault.admin.case_faults import build_fault
 from everyfault.admin.client_runs import ClientRun, ClientRunner
 from everyfault.admin.cluster_state import wait_until_idle
 from everyfault.admin.envelope_cases import (
-    ENVELOPE_API,
     build_envelope_cases,
     is_false_failure,
     map_envelopes,
@@ -41,7 +40,7 @@ from everyfault.cases.fault_specs import DEFAULT_FAULTS, FaultSpec, build_cases
 from everyfault.cases.item_writes import ITEM_ERROR
 from everyfault.cases.outcomes import Outcome
 from everyfault.cases.pairs import sample_pairs
-from everyfault.cases.points import BaselineRequest, Case, format_case, number_requests
+from everyfault.cases.points import ENVELOPE_API, BaselineRequest, Case, format_case, number_requests
 from everyfault.process.client_result import check_success, format_failure
 from everyfault.process.client_under_test import AsyncLibraryError, Command
 from everyfault.report.case_runs import CaseRuns
@@ -200,7 +199,7 @@ class _Trial:
             advisories=[*false_failures, *advisories.results],
             not_run=runs.not_run,
             output_limits=list(judge.describe_output_limits(runs.cases)),
-            advisories_not_run=advisories.not_run,
+            planned=[*map(format_case, (*runs.cases, *advisories.cases))],
         )
 
     def _list_warnings(self) -> list[str]:

@@ -25,6 +25,7 @@ A loss in the baseline is reported under this name, so that the user can repeat 
 ALL_FAULTS = "all"
 """The value of ``--faults`` that gives a service every default case, and not only a few."""
 
+ENVELOPE_API = "Envelope"
 HTTP_API = "Http"
 DEPENDENCY_APIS = ("Dependency", *(f"Dependency{number}" for number in range(2, 10)))
 CALL_APIS = (*DEPENDENCY_APIS, HTTP_API)

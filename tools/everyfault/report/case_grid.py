@@ -44,21 +44,19 @@ class Grid(NamedTuple):
 
 def list_cells(report: Report) -> list[Cell]:
     """Return every case of the trial, also the advisory ones and those that did not run."""
-    return [
-        *(Cell(result.name, result) for result in report.results),
-        *(Cell(name, None) for name in report.not_run),
-        *(Cell(result.name, result, is_advisory=True) for result in report.advisories),
-        *(Cell(name, None, is_advisory=True) for name in report.advisories_not_run),
-    ]
+    cells = {name: Cell(name, None) for name in report.planned}
+    cells |= {result.name: Cell(result.name, result) for result in report.results}
+    cells |= {result.name: Cell(result.name, result, is_advisory=True) for result in report.advisories}
+    return list(cells.values())
 
 
 def build_grid(report: Report) -> Grid:
-    """Return the cases with one fault. The client's requests keep their order, and the Envelopes follow."""
+    """Return the cases with one fault. Rows and columns are in the order of their first cases."""
     cells = {}
     for cell in list_cells(report):
         (fault, point), *further_faults = split_case_name(cell.name)
         if not further_faults:
             cells[point, fault] = cell
-    positions = {str(point): position for position, point in enumerate(report.points)}
-    points = sorted(dict.fromkeys(point for point, _ in cells), key=lambda point: positions.get(point, len(positions)))
-    return Grid(points, list(dict.fromkeys(fault for _, fault in cells)), cells)
+    points = dict.fromkeys(point for point, _ in cells)
+    faults = dict.fromkeys(fault for _, fault in cells)
+    return Grid(list(points), list(faults), cells)

@@ -62,7 +62,7 @@ def state_verdict(report: Report) -> Label:
     passed_count = sum(result.is_counted for result in report.results)
     sentence = f"{subject} passes {passed_count} of {format_count(len(report.results), 'case')}"
     if warning_count := len(report.failed_advisories):
-        return Label(f"{sentence}, but has a warning in {format_count(warning_count, 'further case')}.", Tone.WARNING)
+        return Label(f"{sentence}, but has a warning in {format_count(warning_count, 'advisory case')}.", Tone.WARNING)
     return Label(f"{sentence}.", Tone.GOOD if passed_count == len(report.results) else Tone.WARNING)
 
 

@@ -253,8 +253,8 @@ class Report(NamedTuple):
     """Whether the client is a Python function. The report then gives no command-line options to reproduce a case."""
     output_limits: Sequence[str] = ()
     """Sentences about the parts of an admin client's output that the default comparison has not judged."""
-    advisories_not_run: Sequence[str] = ()
-    """The names of the default cases of ``stale-read`` that have no result, since the trial has ended early."""
+    planned: Sequence[str] = ()
+    """For an admin client, the names of all cases in their order, also the advisory ones and those that did not run."""
 
     @property
     def judged(self) -> list[str]:

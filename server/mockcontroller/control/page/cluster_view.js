@@ -2,7 +2,7 @@
 
 import { call, describeError } from "./control_port.js";
 import { CostlyPanel } from "./costly_panel.js";
-import { byId, element, errorText, formatCount, setChildren, setRows } from "./elements.js";
+import { byId, element, errorText, formatCount, formatTime, setChildren, setRows } from "./elements.js";
 import * as panels from "./panels.js";
 import { showRequests } from "./requests.js";
 
@@ -36,7 +36,9 @@ export class ClusterView {
         this.#metadata = state.metadata;
         this.#showMetadata();
       }),
-      topics: new CostlyPanel(["topics"], () => this.#read(`/topics?contains=${encodeURIComponent(readFilter())}`), showTopics),
+      topics: new CostlyPanel(["topics"], () => this.#read(`/topics?contains=${encodeURIComponent(readFilter())}`), (list) => {
+        showTopics(list, this.#status);
+      }),
       upgrade: new CostlyPanel(["upgrade"], () => this.#read("/upgrade"), showUpgrade),
     };
     byId("topic-filter").oninput = () => this.#updateCostlyPanels();
@@ -117,11 +119,10 @@ export class ClusterView {
     return [this.#renderButton("Remove", { method: "DELETE", path, owner: path }), errorText(this.#errors.get(path) ?? "")];
   }
 
-  // The value makes the buttons of different paths unequal, so that setChildren keeps none with another's handler.
   #renderButton(text, { method, path, owner, obstacle }) {
     const reason = this.#pendingPaths.has(path) ? "in progress" : obstacle;
     const onclick = (event) => event.detail <= 1 && this.#act(text, method, path, owner);
-    return element("button", text, { value: path, disabled: Boolean(reason), title: reason ?? "", onclick });
+    return element("button", text, { disabled: Boolean(reason), title: reason ?? "", onclick });
   }
 
   async #act(name, method, path, owner) {
@@ -131,7 +132,7 @@ export class ClusterView {
     try {
       await this.#write(method, path);
     } catch (error) {
-      this.#errors.set(owner, `${name} failed: ${describeError(error)}`);
+      this.#errors.set(owner, `${name} failed at ${formatTime(new Date())}: ${describeError(error)}`);
     }
     this.#pendingPaths.delete(path);
     this.#onChange();
@@ -159,8 +160,8 @@ function showAddresses(cluster) {
   setChildren(byId("addresses"), kinds.map((kind) => element("div", `--bootstrap-${kind} ${cluster[`bootstrap_${kind}`]}`)));
 }
 
-function showTopics({ matching, topics }) {
-  setRows("topics", topics.map(panels.renderTopic));
+function showTopics({ matching, topics }, status) {
+  setRows("topics", topics.map((topic) => panels.renderTopic(topic, status)));
   byId("topic-count").textContent = matching > topics.length ? `first ${topics.length} of ${formatCount(matching)}` : matching || "none";
 }
 

@@ -13,16 +13,31 @@ export const row = (...cells) => element("tr", cells.map((cell) => element("td",
 export const table = (header, rows) => element("table", [element("tr", header.map((name) => element("th", name))), ...rows]);
 export const errorText = (text) => element("p", text, { className: "error", role: "alert" });
 export const formatCount = (count) => count.toLocaleString("en");
+export const formatTime = (date) => date.toLocaleTimeString("en-GB");
 
-// A child that has not changed stays in place, so that it keeps the focus, the selection and a click in progress.
+// Changes the present nodes in place, so that they keep the focus, the selection and a click in progress.
 export function setChildren(parent, children) {
   const wanted = [...element("div", children).childNodes];
   const present = [...parent.childNodes];
-  wanted.forEach((child, index) => {
-    if (index >= present.length) parent.append(child);
-    else if (!present[index].isEqualNode(child)) present[index].replaceWith(child);
-  });
+  wanted.forEach((child, index) => index < present.length ? updateNode(present[index], child) : parent.append(child));
   for (const child of present.slice(wanted.length)) child.remove();
+}
+
+function updateNode(present, wanted) {
+  if (present.nodeName !== wanted.nodeName) {
+    present.replaceWith(wanted);
+  } else if (present instanceof Text) {
+    if (present.data !== wanted.data) present.data = wanted.data;
+  } else {
+    updateAttributes(present, wanted);
+    present.onclick = wanted.onclick;
+    setChildren(present, [...wanted.childNodes]);
+  }
+}
+
+function updateAttributes(present, wanted) {
+  for (const name of present.getAttributeNames()) if (!wanted.hasAttribute(name)) present.removeAttribute(name);
+  for (const { name, value } of wanted.attributes) if (present.getAttribute(name) !== value) present.setAttribute(name, value);
 }
 
 export const setRows = (id, rows) => setChildren(byId(id).tBodies[0], rows);

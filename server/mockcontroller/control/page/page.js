@@ -3,7 +3,7 @@
 
 import { ClusterView } from "./cluster_view.js";
 import { Rejection, call, describeError } from "./control_port.js";
-import { byId, element, setChildren } from "./elements.js";
+import { byId, element, formatTime, setChildren } from "./elements.js";
 
 const POLL_MS = 500;
 const TIMEOUT_MS = 3000;
@@ -34,9 +34,9 @@ function select(instance, number) {
 
 // `offer` is a cluster of the listed mock that the notice offers to show instead.
 function showNotice(text, offer) {
-  const age = updateTime ? ` The data below is from ${updateTime.toLocaleTimeString("en-GB")}. ` : " ";
+  const age = updateTime ? ` The data below is from ${formatTime(updateTime)}. ` : " ";
   const instance = listedInstance;
-  const button = offer && element("button", `Show cluster ${offer.id}`, { value: instance, onclick: () => select(instance, offer.id) });
+  const button = offer && element("button", `Show cluster ${offer.id}`, { onclick: () => select(instance, offer.id) });
   setChildren(byId("notice"), [text + age, button ?? ""]);
   byId("view").disabled = true;
   byId("view").hidden = !updateTime;
@@ -93,7 +93,7 @@ async function pollOnce() {
   }
   updateTime = new Date();
   byId("notice").replaceChildren();
-  Object.assign(byId("view"), { disabled: false, hidden: false });
+  Object.assign(byId("view"), { disabled: false, hidden: false, ariaBusy: false });
 }
 
 async function waitForNextPoll() {
@@ -106,7 +106,7 @@ async function waitForNextPoll() {
   isPollDue = false;
   if (document.hidden) {
     // A hidden page does not poll, so its data is not current when it is shown again.
-    byId("view").disabled = true;
+    byId("view").ariaBusy = true;
     await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
   }
 }

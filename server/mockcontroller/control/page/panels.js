@@ -6,6 +6,7 @@ const TONES = { "down": "bad", "absent": "bad", "starting": "warning", "stopping
 const MAX_LISTED_IDS = 5;
 
 const renderState = (state) => span(TONES[state] ?? "", state);
+const canCommit = ({ leader_id, lacks_majority }) => leader_id >= 0 && !lacks_majority;
 const findById = (items, id) => items.find((item) => item.id === id);
 const joinWithCommas = (parts) => parts.filter(Boolean).flatMap((part) => [", ", part]).slice(1);
 
@@ -21,7 +22,7 @@ function renderLeader({ leader_id, epoch, lacks_majority }) {
 
 function renderVoters({ controllers, lacks_majority }) {
   const voters = controllers.filter(({ is_voter }) => is_voter);
-  const respondingCount = voters.filter(({ responds }) => responds).length;
+  const respondingCount = voters.filter(({ votes }) => votes).length;
   const remarks = ["simulated", "unknown"].map((state) => {
     const count = voters.filter(({ status }) => status === state).length;
     return count ? ` (${count} ${state})` : "";
@@ -37,7 +38,7 @@ export function renderQuorum(status) {
     renderVoters(status),
     span(stale.length ? "warning" : "good", `Stale registrations: ${formatIds(stale) || "none"}`),
   ];
-  if (status.leader_id < 0 || status.lacks_majority) parts.push(span("muted", "The metadata below is the last committed one."));
+  if (!canCommit(status)) parts.push(span("muted", "The metadata below is the last committed one."));
   return parts;
 }
 
@@ -45,7 +46,9 @@ export function renderQuorum(status) {
 function describeQuorumRole(node, status) {
   if (!node.roles.includes("controller")) return "";
   if (node.id === status.leader_id) return element("strong", "leader");
-  if (!findById(status.controllers, node.id).is_voter) return "observer";
+  const controller = findById(status.controllers, node.id);
+  if (controller.has_new_disk) return span("warning", "observer with a new disk");
+  if (!controller.is_voter) return "observer";
   return node.status === "running" && status.leader_id >= 0 ? "follower" : "voter";
 }
 
@@ -55,8 +58,8 @@ export function renderNode(node, status, controls) {
 }
 
 function renderControllerState(controller) {
-  if (controller.is_stale) return [span("badge warning", "stale"), " ", controller.status];
-  const membership = controller.is_voter ? "voter" : "not a voter";
+  if (controller.is_stale) return [span("badge warning", "stale"), ", ", controller.status];
+  const membership = controller.has_new_disk ? "new disk" : controller.is_voter ? "voter" : "not a voter";
   return controller.is_decommissioned
     ? `decommissioned, ${controller.status}, ${membership}`
     : [renderState(controller.status), `, ${membership}`];
@@ -82,13 +85,14 @@ export function renderFeature({ name, featureLevel }, formatLevel) {
   return row(name, name === "metadata.version" ? formatLevel(featureLevel) : featureLevel);
 }
 
-export function renderTopic(topic) {
+export function renderTopic(topic, status) {
   const problems = joinWithCommas([
     topic.offline && span("bad", `${topic.offline} offline`),
     topic.silent_isr && span("warning", `${topic.silent_isr} with a replica that does not respond`),
     topic.under_replicated && span("warning", `${topic.under_replicated} under-replicated`),
   ]);
-  return row(topic.name, formatCount(topic.partitions), topic.replication_factor, problems.length ? problems : "in sync");
+  const inSync = canCommit(status) ? "in sync" : span("muted", "last known: in sync");
+  return row(topic.name, formatCount(topic.partitions), topic.replication_factor, problems.length ? problems : inSync);
 }
 
 export function renderFault({ text, hits, warning, failure }, controls) {

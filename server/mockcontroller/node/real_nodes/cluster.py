@@ -37,6 +37,8 @@ from mockcontroller.real_kafka.process import random_uuid
 from mockcontroller.state.raft import NO_LEADER
 
 if TYPE_CHECKING:
+    from uuid import UUID
+
     from kafkaproto.kraft.metadata.image import Image
     from kafkaproto.kraft.metadata.log import Batch
     from kafkaproto.messages.voters_record import Voter
@@ -111,6 +113,10 @@ class RealCluster(BaseCluster):
         # During a reset, the plan has nodes without a runner.
         statuses = dict.fromkeys((node.node_id for node in self.plan.nodes), NodeStatus.DOWN)
         return statuses | {node_id: runner.status for node_id, runner in self.runners.items()}
+
+    @property
+    def directory_ids(self) -> Mapping[int, UUID]:
+        return {node_id: self.runners[node_id].process.directory_id for node_id in self.running_ids}
 
     @property
     def process_revision(self) -> int:

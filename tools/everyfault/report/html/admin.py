@@ -11,7 +11,7 @@ from html import escape
 from typing import NamedTuple
 
 from everyfault.cases.outcomes import MEANINGS, Outcome
-from everyfault.cases.points import split_case_name
+from everyfault.cases.points import ENVELOPE_API, Injection, split_case_name
 from everyfault.process.client_output import label_last_lines
 from everyfault.report.case_grid import NOT_RUN, WARNING, Cell, Grid, build_grid, list_cells
 from everyfault.report.fault_effects import explain_fault
@@ -56,7 +56,7 @@ def render_admin_report(report: Report) -> str:
     cases = "".join(_render_case(case_index, cell) for case_index, cell in enumerate(cells))
     return f"""
   <style>{selection_style}</style>
-  <p>{_count_cases(report)} in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
+  <p>{_count_cases(report, cells)} in {report.seconds:.1f} s: {totals}. Select a result for its details.</p>
   {notes}
   {_render_grid(build_grid(report), links)}
   {_render_pairs(links)}
@@ -65,10 +65,11 @@ def render_admin_report(report: Report) -> str:
   {_render_legend()}"""
 
 
-def _count_cases(report: Report) -> str:
-    cases = format_count(len(report.results) + len(report.not_run), "case")
-    advisory_count = len(report.advisories) + len(report.advisories_not_run)
-    return f"{cases}, and {advisory_count} that can only warn," if advisory_count else cases
+def _count_cases(report: Report, cells: Sequence[Cell]) -> str:
+    case_count = len(report.results) + len(report.not_run)
+    cases = format_count(case_count, "case")
+    advisory_count = len(cells) - case_count
+    return f"{cases} and {format_count(advisory_count, 'advisory case')}" if advisory_count else cases
 
 
 def _render_grid(grid: Grid, links: Mapping[str, str]) -> str:
@@ -119,10 +120,8 @@ def _list_legend_entries() -> list[_LegendEntry]:
         Outcome.HALF_DONE.shown, severity="passed", meaning="it failed since one item was permanently rejected"
     )
     offline = _LegendEntry(OFFLINE, severity="untested", meaning=OFFLINE_MEANING)
-    warning = _LegendEntry(
-        WARNING, severity=WARNING, meaning="it failed in a default case that does not fail the trial"
-    )
-    not_run = _LegendEntry(NOT_RUN, severity=NOT_RUN, meaning="--fail-fast or an interruption ended the trial before")
+    warning = _LegendEntry(WARNING, severity=WARNING, meaning="it failed in an advisory case, which only warns")
+    not_run = _LegendEntry(NOT_RUN, severity=NOT_RUN, meaning="the trial ended before this case")
     no_case = _LegendEntry("&ndash;", severity="untested", meaning="the fault does not apply, or was not selected")
     return [ok, passing_failure, passing_part, warning, *entries.values(), offline, not_run, no_case]
 
@@ -135,7 +134,7 @@ def _render_legend() -> str:
         for label, severity, meaning in entries
     )
     note = "<small>2/3 means that 2 of 3 runs failed</small>"
-    header = "<tr><th>result</th><th>severity</th><th>what the client did</th></tr>"
+    header = "<tr><th>result</th><th>severity</th><th>meaning</th></tr>"
     return f'<section><h2>Results {note}</h2><table id="legend">{header}{rows}</table></section>'
 
 
@@ -160,14 +159,18 @@ def _render_link(case_index: int, cell: Cell) -> str:
     return f'<a id="cell-{case_index}" class="{classes}" href="#case-{case_index}">{cell.label}</a>'
 
 
+def _render_effect(injection: Injection) -> str:
+    place = f"<code>{escape(str(injection.point))}</code>"
+    if injection.point.api == ENVELOPE_API:
+        place += ", between the controller and the broker that forwards the marked request"
+    return f"<p>At {place}: {escape(explain_fault(injection.fault))}.</p>"
+
+
 def _render_case(case_index: int, cell: Cell) -> str:
     result = cell.result
     if result is None:
         return ""
-    effects = "".join(
-        f"<p>At <code>{escape(point)}</code>: {escape(explain_fault(fault))}.</p>"
-        for fault, point in split_case_name(cell.name)
-    )
+    effects = "".join(map(_render_effect, result.case))
     evidence = "\n".join((*result.difference, *label_last_lines(result.output)))
     severity = _get_severity(cell)
     return f"""

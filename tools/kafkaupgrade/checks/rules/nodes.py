@@ -30,6 +30,9 @@ _LISTS_FENCED_BROKERS = "4.0"
 @rule(source="DescribeQuorum (KIP-836)")
 def nodes_are_running(situation: Situation) -> Iterator[Finding]:
     """Each node that is down or lags leaves less room for a restart or a failure."""
+    if paused_ids := tuple(member.node_id for member in situation.judged_members if member.is_paused):
+        text = f"Paused, and so counted as down: {format_names('node', paused_ids)}."
+        yield Finding(Severity.WARNING, text, node_ids=paused_ids)
     if situation.facts.quorum.has_leader is False:
         return
 
@@ -48,10 +51,6 @@ def nodes_are_running(situation: Situation) -> Iterator[Finding]:
             advice = Advice.of("start each")
         advice = _add_search_advice(situation, down_members, advice)
         yield Finding(Severity.WARNING, f"Down: {format_names('node', down_ids)}.", advice, node_ids=down_ids)
-
-    if paused_ids := tuple(member.node_id for member in situation.judged_members if member.is_paused):
-        text = f"Paused, and so counted as down: {format_names('node', paused_ids)}."
-        yield Finding(Severity.WARNING, text, Advice.of("resume each before you follow the steps"), node_ids=paused_ids)
 
     ids_by_label: dict[str, list[int]] = {}
     for member in situation.judged_members:

@@ -61,7 +61,8 @@ def are_indispensable(situation: Situation, node_ids: Collection[int]) -> bool:
 
 def may_be_declared_gone(situation: Situation, member: Member) -> bool:
     """Return whether ``--gone`` would be accepted for a node that shows no sign of life."""
-    return not member.runs_as_controller and not are_indispensable(situation, [member.node_id])
+    is_alive = member.runs_as_controller or member.is_paused
+    return not is_alive and not are_indispensable(situation, [member.node_id])
 
 
 def is_voting(controller: Controller | None) -> bool | Unknown:
