@@ -57,6 +57,7 @@ def test_only_step_for_a_paused_node_is_to_resume_it(start, nodes):
     assert text.endswith("Steps\n  1. FIRST: Resume node 3. The further steps are known only then.")
     assert "unregister" not in text.lower()
     assert "--gone" not in text
+    assert "Start the voters" not in text
 
 
 def test_topic_counts_the_in_sync_replicas_of_a_paused_or_deleted_broker(port):

@@ -155,6 +155,8 @@ class _Trial:
             self._envelope_cases = build_envelope_cases(requests)
             cases += [(injection,) for injection in FaultSpec.parse(ITEM_ERROR).iter_injections(item_writes)]
             cases += self._envelope_cases
+        # Entries of --faults may overlap, and a report has one result for each name.
+        cases = list({format_case(case): case for case in cases}.values())
         check_stale_cases(cases, requests, self._settings.timeout)
         runs = CaseRuns(cases, self._monitor, repeat=self._settings.repeat, fail_fast=self._settings.fail_fast)
         advisory_cases = [] if self._settings.faults else build_advisory_cases(requests)

@@ -20,12 +20,13 @@ EFFECTS = {
     "delay": "the request is delayed by {:g} s",
     "hold": "the request is never handled",
     "throttle_time_ms": "the response has a throttle time of {} ms, and the connection is muted for as long",
-    "corrupt": "{} bytes of the response are corrupted",
-    "truncate": "the response lacks its last {} bytes",
+    "corrupt": "the response is corrupted in {} of its bytes",
+    "truncate": "the response is cut short by {} of its bytes",
     "lag": "from this request on, the brokers respond from outdated metadata",
     "stale_read": "the write succeeds, but the brokers show it only {:g} s after its response",
     "node": "only broker {} lags",
     "times=None": "this is repeated at every later request of the API",
+    "times=1": "this happens once",
     "times": "this happens at up to {} requests of the API",
 }
 """What each parameter of ``--faults`` does. An entry for a value takes precedence over that for its parameter."""

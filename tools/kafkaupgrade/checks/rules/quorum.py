@@ -140,6 +140,8 @@ def _describe_responses(situation: Situation) -> str:
 
 
 def _advise_without_leader(situation: Situation) -> Advice:
+    if paused_ids := [member.node_id for member in situation.voting_members if member.is_paused]:
+        return Advice.of(f"resume {format_names('voter', paused_ids)}")
     responding_ids = _list_responding_voters(situation)
     if len(responding_ids) < count_majority(situation.voter_ids):
         return Advice.of("start the voters that are down, with their data; do not format them")
