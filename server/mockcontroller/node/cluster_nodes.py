@@ -21,7 +21,6 @@ from mockcontroller.node.base_cluster import BaseCluster
 from mockcontroller.node.errors import ClusterStateError
 from mockcontroller.node.node import derive_seed
 from mockcontroller.node.node_life import Action, NodeLife, NodeStatus, OutsideStatus
-from mockcontroller.node.outside_controllers import find_outside_statuses
 from mockcontroller.node.ports import ListenError, NodePorts, close_listeners, hold_ports
 from mockcontroller.node.quorum_wait import QuorumWait
 from mockcontroller.node.running_nodes import RunningNodes
@@ -111,6 +110,9 @@ class ClusterNodes(BaseCluster):
         return hash((*incarnations, *self.statuses.items()))
 
     def find_outside_statuses(self, controller_ids: Collection[int]) -> Mapping[int, OutsideStatus]:
+        # Imported late, since only the control port's reports need it.
+        from mockcontroller.node.outside_controllers import find_outside_statuses
+
         return find_outside_statuses(self._leader_state, controller_ids)
 
     def list_batches(self, offset: int) -> Sequence[Batch]:
