@@ -19,6 +19,7 @@ from everyfault.command.parser import describe_mock_defaults
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
 from kafkaupgrade.text.phrases import capitalize
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
+from mockcontroller.options.faults import format_parameter_help
 from mockcontroller.options.table import GROUPS, OPTIONS, Option, Scope
 from scripts.pages import MARKER, REFERENCE, render_table
 
@@ -69,7 +70,7 @@ def _render_command(
         yield from _render_text(describe_mock_defaults())
     if parser.epilog:
         yield f"{heading}# Notes"
-        yield from _render_text(parser.epilog)
+        yield from _render_notes(parser.epilog)
 
     subparsers = find_subparsers(parser)
     if subparsers is None:
@@ -99,6 +100,15 @@ def _render_text(text: str) -> Iterator[str]:
             yield _escape(paragraph)
 
 
+def _render_notes(epilog: str) -> Iterator[str]:
+    """Yield the text after a command's options. The parameters of faults get a link, since another page has them."""
+    before, parameters, after = epilog.partition(format_parameter_help())
+    yield from _render_text(before)
+    if parameters:
+        yield "`--help` also lists [the parameters of a fault](../faults.md#parameters)."
+    yield from _render_text(after)
+
+
 def _format_usage(name: str, invocation: str, parser: argparse.ArgumentParser) -> str:
     if parser.usage:
         return parser.usage % {"prog": name}
@@ -115,18 +125,23 @@ def _format_usage(name: str, invocation: str, parser: argparse.ArgumentParser) -
 
 
 def _render_overview(parser: argparse.ArgumentParser) -> Iterator[str]:
-    """Yield one table of the mock's options, each with the summary that begins its help."""
+    """Yield a table that links to each of the mock's options, with a row for each group."""
     rows = []
     for group in parser._action_groups:
         actions = [action for action in group._group_actions if _is_listed(action) and action.dest in OPTIONS]
-        for action in actions:
-            option = OPTIONS[action.dest]
-            title = capitalize(group.title or "") if action is actions[0] else ""
-            summary, _, _ = option.help.partition(";")
-            link = _link_heading(f"`{option.flag}`", _format_form(action))
-            rows.append((title, link, _escape(_start_sentence(summary, action)), _escape(option.default_text)))
+        links = [_link_heading(f"`{OPTIONS[action.dest].flag}`", _format_form(action)) for action in actions]
+        if links:
+            rows.append((capitalize(group.title or ""), ", ".join(links)))
     yield "## Overview"
-    yield render_table(("Group", "Option", "Purpose", "Default"), rows).strip()
+    yield render_table(("Group", "Options"), rows).strip()
+    yield (
+        "The options are also keywords of `running`, `running_cluster` and the pytest fixtures, with `_` in place "
+        "of `-`.\nThere, `--from` is `from_`, and `listen` defaults to a free port."
+    )
+    yield (
+        "With `--nodes`, an option applies to all nodes, unless its description says otherwise. "
+        "Several nodes can start from a copy of a cluster, but cannot have a `--data-dir`."
+    )
 
 
 def _render_arguments(
@@ -155,7 +170,7 @@ def _render_arguments(
             if help_text:
                 blocks.append(_escape(_start_sentence(help_text, action).removesuffix(".") + "."))
             if name == MOCK_PROGRAM and action.dest in OPTIONS:
-                blocks.append(_describe_scope(OPTIONS[action.dest]))
+                blocks.extend(_describe_scope(OPTIONS[action.dest]))
         for command, flags in flags_by_command.items():
             yield f"As for {_link_heading(command, command)}: {', '.join(flags)}."
         yield from blocks
@@ -205,12 +220,14 @@ def _format_value(action: argparse.Action) -> str:
     return forms.get(action.nargs, value)
 
 
-def _describe_scope(option: Option) -> str:
+def _describe_scope(option: Option) -> Iterator[str]:
+    """Yield a paragraph if the option is an exception to what the overview says of all options."""
     if option.scope is Scope.PROCESS:
-        return "Only on the command line."
-    per_node = " `--nodes` can set it per node." if option.in_nodes else ""
-    scope = f"[Scope](README.md#scopes-of-the-mocks-options): {option.scope.value}."
-    return f"Python keyword: `{option.name}`. {scope}{per_node}"
+        yield "Only on the command line."
+    elif option.scope is Scope.NODE:
+        yield "With `--nodes`, set it there for each node."
+    elif option.in_nodes:
+        yield "`--nodes` can set it per node."
 
 
 def _escape(text: str) -> str:

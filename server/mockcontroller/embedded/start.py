@@ -109,25 +109,25 @@ def running(**options: Unpack[MockOptions]) -> Iterator[MockController]:
     * ``unclean_leader_election_interval_ms`` N: interval of unclean elections
     * ``num_partitions`` N: default partition count of a new topic
     * ``default_replication_factor`` N: default replication factor of a new topic
-    * ``behaviour`` patched|vanilla: patched or stock Kafka
-    * ``encoding`` A+G|A: how a registration is decommissioned
-    * ``guards`` static,live|none: which controllers cannot be removed
-    * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
+    * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``authorizer`` none|standard: the authorizer
     * ``super_users`` PRINCIPAL;...: principals with every permission
     * ``allow_everyone_if_no_acl_found``: allow access to resources that have no ACL
-    * ``static_configs``: accept the static configs of brokers (draft KIP)
-    * ``overlay`` DIR|JAR: add the message definitions of a proposal
-    * ``config_validation`` on|off: validate configs against metadata.version
-    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
-      limits of each release
-    * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
     * ``max_response_bytes`` N: largest response of a mock node
     * ``max_connections`` N: maximum open connections
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
     * ``seed`` N: seed for random values
+    * ``behaviour`` patched|vanilla: patched or stock Kafka
+    * ``encoding`` A+G|A: how a registration is decommissioned
+    * ``guards`` static,live|none: which controllers cannot be removed
+    * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
+    * ``static_configs``: accept the static configs of brokers (draft KIP)
+    * ``overlay`` DIR|JAR: add the message definitions of a proposal
+    * ``config_validation`` on|off: validate configs against metadata.version
+    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
+      limits of each release
     """
     plan = _plan_single_node(options)
     with _run_cluster_in_thread(plan) as cluster:
@@ -206,25 +206,25 @@ def running_cluster(**options: Unpack[ClusterOptions]) -> Iterator[MockCluster]:
     * ``unclean_leader_election_interval_ms`` N: interval of unclean elections
     * ``num_partitions`` N: default partition count of a new topic
     * ``default_replication_factor`` N: default replication factor of a new topic
-    * ``behaviour`` patched|vanilla: patched or stock Kafka
-    * ``encoding`` A+G|A: how a registration is decommissioned
-    * ``guards`` static,live|none: which controllers cannot be removed
-    * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
+    * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``authorizer`` none|standard: the authorizer
     * ``super_users`` PRINCIPAL;...: principals with every permission
     * ``allow_everyone_if_no_acl_found``: allow access to resources that have no ACL
-    * ``static_configs``: accept the static configs of brokers (draft KIP)
-    * ``overlay`` DIR|JAR: add the message definitions of a proposal
-    * ``config_validation`` on|off: validate configs against metadata.version
-    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
-      limits of each release
-    * ``topic`` NAME[:PARTITIONS[:REPLICAS]]: start with this topic unless the log has it
     * ``fault`` 'API PARAMETER=VALUE ...': inject a fault
     * ``max_frame_bytes`` N: largest request, as socket.request.max.bytes
     * ``max_response_bytes`` N: largest response of a mock node
     * ``max_connections`` N: maximum open connections
     * ``idle_timeout_ms`` N: as connections.max.idle.ms
     * ``seed`` N: seed for random values
+    * ``behaviour`` patched|vanilla: patched or stock Kafka
+    * ``encoding`` A+G|A: how a registration is decommissioned
+    * ``guards`` static,live|none: which controllers cannot be removed
+    * ``escalate``: from metadata.version 33 on delete the registration instead of marking it
+    * ``static_configs``: accept the static configs of brokers (draft KIP)
+    * ``overlay`` DIR|JAR: add the message definitions of a proposal
+    * ``config_validation`` on|off: validate configs against metadata.version
+    * ``config_constraints`` FILE: TOML or Python file of config constraints by metadata.version, or builtin for the
+      limits of each release
     """
     with _run_cluster_in_thread(_plan_cluster(options)) as cluster:
         yield cluster

@@ -1,4 +1,4 @@
-"""Parses and validates the options of the help section "configs and topics"."""
+"""Parses and validates the options for topics, static configs and config validation."""
 
 from __future__ import annotations
 

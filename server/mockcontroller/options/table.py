@@ -489,35 +489,13 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             NUMBER, default=1, lowest=1,
         ),
     ),
-    "decommissioning and unregistering (API key 94)": (
+    "topics": (
         Option(
-            "behaviour", "patched|vanilla",
-            "patched or stock Kafka; patched: with the decommission patch, which the fork has from 4.0 to 4.3, and "
-            "which works from metadata.version 15 on; "
-            "vanilla: as released; applies to each node of --nodes or of a scenario that names no behaviour",
-            default="patched", otherwise="patched, or vanilla with --real-nodes", choices=("patched", "vanilla"),
-        ),
-        Option(
-            "encoding", "A+G|A",
-            "how a registration is decommissioned; A: add the marker; A+G: also widen its feature ranges, for "
-            "unpatched nodes",
-            otherwise="A+G", in_nodes=True, of_patched=True,
-            mock_only=_NO_PATCH_SETTING,
-        ),
-        Option(
-            "guards", "static,live|none",
-            "which controllers cannot be removed; static: those in this node's controller.quorum.voters, as in "
-            "the fork; live: voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live, and then "
-            "treats voters as Kafka's trunk does, unless its release is before 4.4 and so lacks the API; in a patched "
-            "cluster, this option skips the vanilla nodes",
-            TEXTS, otherwise="static,live if patched, none if vanilla", in_nodes=True, of_patched=True,
-            mock_only=_NO_PATCH_SETTING, real_values=("none", ["none"], ("none",)),
-        ),
-        Option(
-            "escalate", "",
-            "from metadata.version 33 on delete the registration instead of marking it",
-            YES_OR_NO, otherwise="on where the release knows that version", in_nodes=True, of_patched=True,
-            mock_only=_NO_PATCH_SETTING,
+            "topic", "NAME[:PARTITIONS[:REPLICAS]]",
+            "start with this topic unless the log has it; may be repeated; PARTITIONS defaults to 1; "
+            "REPLICAS spreads that many replicas of each over the brokers; without it, the first broker has the only "
+            "replica, and without a broker there is none",
+            REPEATED, otherwise="none",
         ),
     ),
     "authorization": (
@@ -538,40 +516,6 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "allow_everyone_if_no_acl_found", "",
             "allow access to resources that have no ACL",
             SWITCH,
-        ),
-    ),
-    "configs and topics": (
-        Option(
-            "static_configs", "",
-            "accept the static configs of brokers (draft KIP); they arrive in BrokerRegistration version 6, and are "
-            "stored in RegisterBrokerRecord version 5 from metadata.version 30 (4.3-IV0) on; a real node cannot read "
-            "that record and stops with an error",
-            SWITCH, otherwise="version 4, as Kafka 4.4",
-            mock_only=_NO_PROPOSAL, real_values=(False,),
-        ),
-        Option(
-            "overlay", "DIR|JAR",
-            "add the message definitions of a proposal; their versions are advertised, and fields that no handler "
-            "knows are ignored in requests and have their defaults in responses",
-            PATH, otherwise="Kafka's own messages",
-            mock_only=_NO_PROPOSAL,
-        ),
-        Option(
-            "config_validation", "on|off", VALIDATION_HELP,
-            ON_OR_OFF, otherwise=VALIDATION_DEFAULT,
-            mock_only=_NO_PROPOSAL, real_values=("off", False),
-        ),
-        Option(
-            "config_constraints", "FILE", CONSTRAINTS_HELP,
-            PATH, otherwise=CONSTRAINTS_DEFAULT,
-            mock_only=_NO_PROPOSAL,
-        ),
-        Option(
-            "topic", "NAME[:PARTITIONS[:REPLICAS]]",
-            "start with this topic unless the log has it; may be repeated; PARTITIONS defaults to 1; "
-            "REPLICAS spreads that many replicas of each over the brokers; without it, the first broker has the only "
-            "replica, and without a broker there is none",
-            REPEATED, otherwise="none",
         ),
     ),
     "faults": (
@@ -648,6 +592,62 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "seed for random values; the ids that the mock generates are then the same at each start",
             NUMBER, scope=Scope.SERVER, otherwise="random",
             mock_only="Kafka draws its own random ids",
+        ),
+    ),
+    "the fork and the proposals": (
+        Option(
+            "behaviour", "patched|vanilla",
+            "patched or stock Kafka; patched: with the decommission patch, which the fork has from 4.0 to 4.3, and "
+            "which works from metadata.version 15 on; "
+            "vanilla: as released; applies to each node of --nodes or of a scenario that names no behaviour",
+            default="patched", otherwise="patched, or vanilla with --real-nodes", choices=("patched", "vanilla"),
+        ),
+        Option(
+            "encoding", "A+G|A",
+            "how a registration is decommissioned; A: add the marker; A+G: also widen its feature ranges, for "
+            "unpatched nodes",
+            otherwise="A+G", in_nodes=True, of_patched=True,
+            mock_only=_NO_PATCH_SETTING,
+        ),
+        Option(
+            "guards", "static,live|none",
+            "which controllers cannot be removed; static: those in this node's controller.quorum.voters, as in "
+            "the fork; live: voters; none: no guard, as in Kafka 4.4; a vanilla node accepts only live, and then "
+            "treats voters as Kafka's trunk does, unless its release is before 4.4 and so lacks the API; in a patched "
+            "cluster, this option skips the vanilla nodes",
+            TEXTS, otherwise="static,live if patched, none if vanilla", in_nodes=True, of_patched=True,
+            mock_only=_NO_PATCH_SETTING, real_values=("none", ["none"], ("none",)),
+        ),
+        Option(
+            "escalate", "",
+            "from metadata.version 33 on delete the registration instead of marking it",
+            YES_OR_NO, otherwise="on where the release knows that version", in_nodes=True, of_patched=True,
+            mock_only=_NO_PATCH_SETTING,
+        ),
+        Option(
+            "static_configs", "",
+            "accept the static configs of brokers (draft KIP); they arrive in BrokerRegistration version 6, and are "
+            "stored in RegisterBrokerRecord version 5 from metadata.version 30 (4.3-IV0) on; a real node cannot read "
+            "that record and stops with an error",
+            SWITCH, otherwise="version 4, as Kafka 4.4",
+            mock_only=_NO_PROPOSAL, real_values=(False,),
+        ),
+        Option(
+            "overlay", "DIR|JAR",
+            "add the message definitions of a proposal; their versions are advertised, and fields that no handler "
+            "knows are ignored in requests and have their defaults in responses",
+            PATH, otherwise="Kafka's own messages",
+            mock_only=_NO_PROPOSAL,
+        ),
+        Option(
+            "config_validation", "on|off", VALIDATION_HELP,
+            ON_OR_OFF, otherwise=VALIDATION_DEFAULT,
+            mock_only=_NO_PROPOSAL, real_values=("off", False),
+        ),
+        Option(
+            "config_constraints", "FILE", CONSTRAINTS_HELP,
+            PATH, otherwise=CONSTRAINTS_DEFAULT,
+            mock_only=_NO_PROPOSAL,
         ),
     ),
 }  # fmt: skip

@@ -57,18 +57,18 @@ class SharedOptions(TypedDict, total=False):
     unclean_leader_election_interval_ms: int
     num_partitions: int
     default_replication_factor: int
+    topic: str | Iterable[str]
+    authorizer: str
+    super_users: str | Iterable[str]
+    allow_everyone_if_no_acl_found: bool
     behaviour: str
     encoding: str
     guards: str | Iterable[str]
     escalate: bool
-    authorizer: str
-    super_users: str | Iterable[str]
-    allow_everyone_if_no_acl_found: bool
     static_configs: bool
     overlay: str | PathLike[str]
     config_validation: str | bool
     config_constraints: str | PathLike[str]
-    topic: str | Iterable[str]
 
 
 class NodeOptions(SharedOptions, total=False):

@@ -58,7 +58,7 @@ def test_overview_of_the_mock_links_to_each_of_its_options():
     page = (ROOT / "docs/reference/commands/mock-controller.md").read_text("utf-8")
     own_part, _, _ = page.partition("\n## mock-controller ")
 
-    linked_flags = re.findall(r"\| \[`(--[\w-]+)`\]", own_part)
+    linked_flags = re.findall(r"\[`(--[\w-]+)`\]\(#", own_part)
 
     assert linked_flags
     assert linked_flags == re.findall(r"^### `(--[\w-]+)", own_part, re.MULTILINE)
