@@ -68,8 +68,8 @@ def _add_sidebar() -> None:
             entries.append(f"{label} <{section}>")
         _append_toctree("index.md", f":caption: {group}", entries)
     _append_toctree("index.md", ":caption: Project", PROJECT_PAGES)
-    for name, pattern in SUBPAGES.items():
-        _append_toctree(name, ":glob:", [pattern])
+    for name, patterns in SUBPAGES.items():
+        _append_toctree(name, ":glob:", patterns)
 
 
 def _read_root_page(name: str) -> str:

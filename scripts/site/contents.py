@@ -14,5 +14,8 @@ TOOL_GROUPS: Mapping[str, Sequence[str]] = _SIDEBAR["tools"]
 PROJECT_PAGES: Sequence[str] = _SIDEBAR["project"]["pages"]
 """The pages that belong to no single tool."""
 
-SUBPAGES = {"reference/commands/README.md": "*", "CONTRIBUTING.md": "dev/*"}
+SUBPAGES: Mapping[str, Sequence[str]] = {
+    "reference/commands/README.md": ("mock-controller", "kafkaproto", "*"),
+    "CONTRIBUTING.md": ("dev/*",),
+}
 """The pages that the sidebar lists below another page. Sphinx rejects a page that the sidebar lacks."""
