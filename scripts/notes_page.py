@@ -40,9 +40,10 @@ def read_notes() -> list[Note]:
 
 
 def render_notes_page() -> str:
-    """Return the page with a table for each release after its introduction."""
+    """Return the page with a table for each release after its introduction. Notes that do not apply are left out."""
+    applicable_notes = [note for note in read_notes() if not note.reason]
     sections = []
-    for release, notes in groupby(read_notes(), key=lambda note: note.release):
+    for release, notes in groupby(applicable_notes, key=lambda note: note.release):
         rows = [(note.version, note.change, _describe_handling(note)) for note in notes]
         sections.append(f"## Kafka {release}\n\n" + render_table(("Version", "Change", "The planner"), rows))
     return replace_generated_part(NOTES_PAGE, "\n".join(sections))
@@ -55,7 +56,5 @@ def _describe_handling(note: Note) -> str:
         return "A plan [excludes the earlier patch releases](upgrade-rules.md#patch-releases)."
     if note.feature:
         return f"**Step** that raises {note.feature}"
-    if note.notices:
-        notices = [NOTICES[name] for name in note.notices]
-        return " ".join(f"**Notice** for {notice.release}: {notice.text}" for notice in notices)
-    return f"Not applicable: {note.reason}."
+    notices = [NOTICES[name] for name in note.notices]
+    return " ".join(f"**Notice** for {notice.release}: {notice.text}" for notice in notices)

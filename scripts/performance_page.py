@@ -30,22 +30,16 @@ _CODEC_TABLES = (
     ("build and encode", "Time to build and encode (µs)", ("kio", "kafka-python")),
     ("encode", "Time to encode (µs)", ("kio", "kafka-python", "Java, warm")),
 )
-_INTERFACE_SECTIONS = {
-    "codec-interfaces": "Buffers, JSON and large messages",
-    "record-interfaces": "Headers, large batches and logs",
-    "mock-requests": "Requests to a mock with a large store",
-    "mock-growth": "Growth of the mock",
-    "help": "Help of the commands",
-}
-"""The heading of each part whose rows need no table of their own design."""
-_NETWORK_TABLES = (("confluent-kafka", "aiokafka"), ("Kafka's tool",), ("30 topics",))
-"""The baselines of the client's calls, of the equivalents of Kafka's tools, and of ``kafka-upgrade``."""
-_NETWORK_LIMIT = "the limit"
+_NETWORK_TABLES = (("confluent-kafka", "aiokafka"), ("Kafka's tool",))
+"""The baselines of the client's calls, and of the equivalents of Kafka's tools."""
 _JOB_TITLES = {"start": "Start until ready, wall time", "cluster": "One of 1,000 control port clusters, wall time"}
 
 
 def render_performance_page() -> str:
-    """Return the hand-written start of the page, followed by the current tables."""
+    """Return the hand-written start of the page, followed by the current tables.
+
+    The rows that only guard against regressions have no table, since no reader looks them up.
+    """
     figures = json.loads((ROOT / "docs/bench.json").read_text("utf-8"))
     rows = figures["rows"]
     mock_rows = [*_select(rows, operation="start"), *_select(rows, operation="make")]
@@ -58,6 +52,8 @@ def render_performance_page() -> str:
         "## Codec",
         *_render_codec_tables(rows, figures["peers"]),
         "![Decode and encode time of each library](../pictures/codec-speed.svg)",
+        "## Headers, large batches and logs",
+        _render_comparisons(_select(rows, operation="record-interfaces")),
         "## Mock",
         _render_comparisons(mock_rows),
         "## Mock with 200,000 partitions",
@@ -65,7 +61,6 @@ def render_performance_page() -> str:
         f"The {memory['what']} is {_format_quantity(memory, 'own')}.",
         "## Inspection tools",
         _render_comparisons(_select(rows, operation="inspection")),
-        *_render_interfaces(rows),
         *_render_network(_select(rows, operation="network")),
     ]
     return replace_generated_part(PERFORMANCE_PAGE, "\n\n".join(map(str.strip, blocks)) + "\n")
@@ -105,33 +100,23 @@ def _render_large_cluster(rows: Sequence[_Row]) -> str:
     return render_table(["Job", "Time", "Time with 20,000 partitions"], lines)
 
 
-def _render_interfaces(rows: Sequence[_Row]) -> Iterator[str]:
-    """Yield a section for each of the further parts that was measured."""
-    for part, heading in _INTERFACE_SECTIONS.items():
-        lines = []
-        for row in _select(rows, operation=part):
-            results = [_format_quantity(row, "own"), row["against"], _format_quantity(row, "yardstick")]
-            lines.append([_name_job(row), *results, f"{row['ratio']:.2f}"])
-        if lines:
-            yield f"## {heading}"
-            yield f"[The method](../dev/benchmarks.md#further-interfaces) describes the part `{part}`."
-            yield render_table(["Job", "Result", "Baseline", "Baseline's result", "Ratio"], lines)
-
-
 def _render_network(rows: Sequence[_Row]) -> Iterator[str]:
     """Yield the section on the part ``network`` if it was measured, with a column for each baseline."""
     if not rows:
         return
-    yield "## Over a network"
-    yield "[The method](../dev/benchmarks.md#over-a-network) describes the relay, the cluster and the limits."
+    yield "## Admin client and tools"
+    yield (
+        "These are wall times [over a network](../dev/benchmarks.md#over-a-network) with a round trip of 20 ms, "
+        "unless noted. The number after a job is that of the cluster's topics or users."
+    )
     for baselines in _NETWORK_TABLES:
         lines = []
         for case in dict.fromkeys(row["case"] for row in rows if row["against"] in baselines):
             measured = _select(rows, case=case)
             results = {row["against"]: _format_quantity(row, "yardstick") for row in measured}
-            cells = [results.get(name, "") for name in (*baselines, _NETWORK_LIMIT)]
+            cells = [results.get(name, "") for name in baselines]
             lines.append([case, _format_quantity(measured[0], "own"), *cells])
-        yield render_table(["Job", "Result", *baselines, "Limit"], lines)
+        yield render_table(["Job", "Result", *baselines], lines)
 
 
 def _name_job(row: _Row) -> str:
