@@ -40,10 +40,13 @@ def read_notes() -> list[Note]:
 
 
 def render_notes_page() -> str:
-    """Return the page with a table for each release after its introduction. Notes that do not apply are left out."""
-    applicable_notes = [note for note in read_notes() if not note.reason]
+    """Return the page with a table for each release after its introduction.
+
+    The tables leave out the notes that do not apply, and the defects of patch releases, which another page lists.
+    """
+    listed_notes = [note for note in read_notes() if not note.reason and not note.patch]
     sections = []
-    for release, notes in groupby(applicable_notes, key=lambda note: note.release):
+    for release, notes in groupby(listed_notes, key=lambda note: note.release):
         rows = [(note.version, note.change, _describe_handling(note)) for note in notes]
         sections.append(f"## Kafka {release}\n\n" + render_table(("Version", "Change", "The planner"), rows))
     return replace_generated_part(NOTES_PAGE, "\n".join(sections))
@@ -52,8 +55,6 @@ def render_notes_page() -> str:
 def _describe_handling(note: Note) -> str:
     if note.rule:
         return f"**Rule** `{note.rule}`"
-    if note.patch:
-        return "A plan [excludes the earlier patch releases](upgrade-rules.md#patch-releases)."
     if note.feature:
         return f"**Step** that raises {note.feature}"
     notices = [NOTICES[name] for name in note.notices]

@@ -52,8 +52,6 @@ def render_performance_page() -> str:
         "## Codec",
         *_render_codec_tables(rows, figures["peers"]),
         "![Decode and encode time of each library](../pictures/codec-speed.svg)",
-        "## Headers, large batches and logs",
-        _render_comparisons(_select(rows, operation="record-interfaces")),
         "## Mock",
         _render_comparisons(mock_rows),
         "## Mock with 200,000 partitions",

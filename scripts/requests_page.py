@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import textwrap
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Any
 
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.releases import RELEASES, release_facts
-from mockcontroller.broker_role.forwarding import FORWARDED, forward_to_leader
+from mockcontroller.broker_role.forwarding import FORWARDED
 from mockcontroller.handlers import data_plane
 from mockcontroller.handlers.registry import Handler, handler_of
 from mockcontroller.options.listener_config import ListenerKind
@@ -36,8 +36,14 @@ _BROKER_HEADER = """
 
 These APIs are served by nodes with the broker role, as at `--broker-listen` ([setups](../guides/testing/setups.md)).
 
-| request | API key | versions | handled by | not simulated |
-| --- | --- | --- | --- | --- |
+| request | API key | versions | not simulated |
+| --- | --- | --- | --- |
+"""
+
+_FORWARDED_HEADER = """
+A broker forwards the following APIs to the active controller, so [the controller's table](#as-a-controller) has their
+versions and omissions:
+
 """
 
 _DATA_PLANE_HEADER = """
@@ -54,15 +60,18 @@ def render_requests_page() -> str:
         page += f"| {_render_api_cells(key)} | {handler.left_out} |\n"
 
     page += _BROKER_HEADER
-    data_plane_apis = []
+    forwarded_keys = []
+    data_plane_keys = []
     for key, handler in _iter_handlers("broker"):
         if handler.function.__module__ == data_plane.__name__:
-            data_plane_apis.append(f"{_APIS[key].name} ({key})")
+            data_plane_keys.append(key)
+        elif key in FORWARDED and not handler.left_out:
+            forwarded_keys.append(key)
         else:
-            page += f"| {_render_api_cells(key)} | {_describe_handling(key, handler)} | {handler.left_out} |\n"
+            page += f"| {_render_api_cells(key)} | {handler.left_out} |\n"
 
-    page += _DATA_PLANE_HEADER
-    return page + textwrap.fill(", ".join(data_plane_apis) + ".", _LINE_WIDTH) + "\n"
+    page += _FORWARDED_HEADER + _render_api_list(forwarded_keys)
+    return page + _DATA_PLANE_HEADER + _render_api_list(data_plane_keys)
 
 
 def _iter_handlers(listener: ListenerKind) -> Iterator[tuple[ApiKey, Handler[Any]]]:
@@ -78,9 +87,6 @@ def _render_api_cells(key: ApiKey) -> str:
     return f"{api.name} | {key} | {versions}"
 
 
-def _describe_handling(key: ApiKey, handler: Handler[Any]) -> str:
-    if handler.function is forward_to_leader:
-        return "the active controller"
-    if key in FORWARDED:
-        return "the active controller, after the broker's own checks"
-    return "the broker"
+def _render_api_list(keys: Iterable[ApiKey]) -> str:
+    apis = ", ".join(f"{_APIS[key].name} ({key})" for key in keys)
+    return textwrap.fill(f"{apis}.", _LINE_WIDTH) + "\n"

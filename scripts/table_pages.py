@@ -138,5 +138,6 @@ def _render_shared_configs() -> str:
 
 
 def _render_rules() -> str:
-    sections = [f"\n### `{rule.name}`\n\n{rule.reason}\n\nSource: {rule.source}\n" for rule in list_all_rules()]
-    return _render_shared_configs() + "\n## Rules\n" + "".join(sections)
+    sections = [f"\n### `{rule.name}`\n\n{rule.reason}\n" for rule in list_all_rules()]
+    introduction = "[The JSON of a plan](plans.md#json) also has each rule's source, such as a KIP or a measurement."
+    return _render_shared_configs() + f"\n## Rules\n\n{introduction}\n" + "".join(sections)
