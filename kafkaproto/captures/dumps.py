@@ -5,6 +5,9 @@ tried as a Node.js buffer, an Erlang binary, a list of numbers, an escaped strin
 
 Text is read whole, or rejected: a missing or misread byte would pass for a defect of the message. Some text has two
 readings, so the result says which one was chosen.
+
+Each group of hex has an even number of digits, since ``0 0 27 6 0`` may be decimal. Base64 has no quotes, since any
+word in quotes would pass for it.
 """
 
 from __future__ import annotations

@@ -1,6 +1,9 @@
 """Parses lists of numbers, as programs print them and as source code declares them.
 
 An entry is a decimal number, or a hex number with ``0x``. Each entry gives one byte, or an error.
+
+Decimals alone need brackets and no leading zeros, since they would look like hex. A list of decimals is rejected beside
+any other number, such as a timestamp or gdb's ``$1``, since that number may be the bytes.
 """
 
 from __future__ import annotations

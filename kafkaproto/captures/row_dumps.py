@@ -2,6 +2,12 @@
 
 These tools can also print numbers in other bases, and words in the byte order of the machine. Most of those pass for
 hex, so the layout decides. The 16-bit words that ``hexdump`` prints by default are read, and all others are rejected.
+
+Only the layout shows that words are swapped. So a row of ``od -An -x`` without its indent passes for hex, as does a
+single word without its line break, and ``xxd -e -g 2`` passes for ``xxd`` unless its text column differs.
+
+A dump starts at offset 0. A single row such as ``00000000 001b`` is rejected, since its offset may be a field, unless a
+colon or a text column shows that it is a dump.
 """
 
 from __future__ import annotations

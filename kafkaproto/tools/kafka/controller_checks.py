@@ -34,7 +34,11 @@ _API = "DescribeQuorum"
 
 
 async def check_broker_unregistration(router: RequestRouter, broker_id: int, tool: str) -> None:
-    """Check that the broker no longer fetches. Being unfenced shows nothing, since a session outlasts its process."""
+    """Check that the broker no longer fetches. Being unfenced shows nothing, since a session outlasts its process.
+
+    A controller may fetch under the broker's id, as when a combined node has given up its broker role. So the roles of
+    a fetching node decide.
+    """
     activity = None
     with skip_if_quorum_is_unreadable(tool, f"whether broker {broker_id} is running"):
         activity = await watch_node(router, broker_id)

@@ -1,4 +1,8 @@
-"""Builds the live page's upgrade report directly from the state of a mock in this process."""
+"""Builds the live page's upgrade report directly from the state of a mock in this process.
+
+A paused node counts as down, and the only step is then to resume it. A quorum whose leader has lost its majority counts
+as one without a leader. The commands in the report name all controllers of the mock, and expect its cluster id.
+"""
 
 from __future__ import annotations
 

@@ -2,6 +2,9 @@
 
 In a session, requests and responses omit the partitions that have not changed, so the fault could neither select nor
 fail them. The proxy then acts like a broker whose session cache is full, which every client must cope with.
+
+If a client already has a session, its next Fetch gets FETCH_SESSION_ID_NOT_FOUND, and no fault counts that request. The
+client then sends a full Fetch.
 """
 
 from __future__ import annotations

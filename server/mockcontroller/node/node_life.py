@@ -37,6 +37,7 @@ class OutsideStatus(StrEnum):
     SIMULATED = "simulated"
     """A voter that acknowledges every record, because of ``--absent-voters up``."""
     RUNNING = "running elsewhere"
+    """It leads or fetches, or the connection by which it registered is open."""
     ABSENT = "absent"
     UNKNOWN = "unknown"
     """Only the leader sees who fetches, and none of the cluster's nodes leads."""

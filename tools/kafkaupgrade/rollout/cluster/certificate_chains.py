@@ -2,6 +2,9 @@
 
 An intermediate CA and a cross-signed root look alike: each has a certificate from another CA. Only a self-issued
 certificate shows that a CA is a root.
+
+So dropping a root that was sent only in its cross-signed form stops a run, if that root issued the server's certificate
+itself.
 """
 
 from __future__ import annotations

@@ -2,6 +2,9 @@
 
 A follower only dials out. So nothing uses a broker's inter-broker listener until it leads, which may otherwise first
 happen when the next node stops. The *probe* is the one partition that risks that.
+
+The probe is a partition that the broker led as the preferred replica, and that has a follower and is not internal. If
+it is deleted or reassigned meanwhile, another is chosen. After three, leadership counts as not verified.
 """
 
 from __future__ import annotations
