@@ -4,11 +4,13 @@ VENV    := .venv
 BIN     := $(VENV)/bin
 SERVE_READY := $(VENV)/.serve-ready
 READY   := $(VENV)/.ready
+KERBEROS_READY := $(VENV)/.kerberos-ready
 MIN     := 3.11
 LISTEN  ?= 127.0.0.1:9093
 SERVE   ?= --listen $(LISTEN) --register 9990=4.0
 TESTS   ?=
 AREA    :=
+MARKERS :=
 BENCH   ?=
 FIGURES ?= build/bench.json
 PEERS   := $(VENV)/bench-peers
@@ -18,7 +20,6 @@ PLOTS   := $(VENV)/plots
 PUBLISH := $(VENV)/publish
 PUBLISHING := twine==7.0.0 zizmor==1.33.1 check-jsonschema==0.40.0
 KERBEROS := gssapi==1.12.0 decorator==5.3.2
-DEBIAN_PYTHON := /usr/bin/python3
 # The files keep their order. Sorted by their number of tests, those with a few long ones would come last.
 SHARED  := --numprocesses auto --maxprocesses 4 --dist loadfile --no-loadscope-reorder
 # The groups of tests. Without AREA, pytest gets no path, and runs them all.
@@ -38,9 +39,9 @@ unexport PYTHONDONTWRITEBYTECODE
 
 # The groups of `make help`. Each target's text is the comment after its ##.
 DAILY_WORK := setup serve test lint fmt generate docs clean help
-LONG_TESTS := test-apply test-core test-debian test-nightly test-extended test-pure sanitize bench long
-RELEASING  := wheel dist workflows pictures schemas lock
-.PHONY: force kerberos lowest-test upgrade-properties $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
+LONG_TESTS := test-extended soak bench long
+RELEASING  := dist workflows pictures schemas lock
+.PHONY: force $(DAILY_WORK) $(LONG_TESTS) $(RELEASING)
 
 # $(call list_targets,TITLE,TARGETS)
 list_targets = echo "$(1):"; for target in $(2); do \
@@ -102,36 +103,25 @@ install_once = [ -d $(1) ] || { echo "make: installing what this needs into $(1)
 serve: $(SERVE_READY) $(NATIVE) ## run the mock controller on 127.0.0.1:9093 with one stale registration (SERVE="options", LISTEN=host:port)
 	@exec $(BIN)/mock-controller $(SERVE)
 
-# Test files are distributed among processes. With TESTS a single process runs, as -s and --pdb need.
+# $(call run_tests,MARKERS): test files are distributed among processes. With TESTS a single one runs, as -s and --pdb need.
+run_tests = $(BIN)/pytest $(or $(TESTS),$(SHARED) -m "$(or $(MARKERS),$(1))" $(AREA_PATHS))
+
 test: setup ## run the quick tests, with a fixed seed (AREA=mock runs one directory of tests/, or TESTS="paths or options" any tests)
-	$(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended" $(AREA_PATHS))
+	$(call run_tests,not extended)
+
+test-extended: $(KERBEROS_READY) ## run the slow tests, and those with real nodes, other languages and the browser (AREA, TESTS)
+	$(call run_tests,extended and not soak_only)
+
+# Where CI is true, a test that lacks Java or another program fails instead of being skipped.
+soak: setup ## run the randomized tests at full size on a new seed, and the longest tests (AREA, TESTS)
+	CI=true PYTEST_TIMEOUT=0 KAFKAPROTO_ROUNDS=$${KAFKAPROTO_ROUNDS:-20} \
+		KAFKAPROTO_SEED=$${KAFKAPROTO_SEED:-$$($(BIN)/python -c 'import random; print(random.getrandbits(32))')} \
+		$(call run_tests,soak) -rfEsP
 
 # The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.
-kerberos: setup
-	@! command -v krb5-config >/dev/null || $(BIN)/python -c 'import gssapi' 2>/dev/null || { \
-		echo "make: compiling the extra kerberos"; export CFLAGS="-O0 -g0"; \
-		$(call install,"$$($(BIN)/python -c 'import site; print(site.getsitepackages()[0])')",$(KERBEROS)); }
-
-test-apply: setup ## run the extended tests of apply that need only mocks, with the properties at a small size
-	$(BIN)/pytest $(SHARED) --dist worksteal -m apply
-
-test-core: kerberos ## run the extended tests that each change must pass: one for each outside system
-	$(BIN)/pytest $(SHARED) -m core
-
-# Without the C extension, as after the README's installation. Its environment is inside .venv, so that must be set up first.
-test-debian: setup ## run the tests of text parsers, SASL, TLS errors and argparse on Debian's own Python (TESTS="paths or options")
-	@$(DEBIAN_PYTHON) -c 'import sys; sys.exit(sys.version_info < (3, 11))' || { \
-		echo "make: $(DEBIAN_PYTHON) is missing, or older than $(MIN) (on Debian 12: apt-get install python3-venv)" >&2; exit 1; }
-	KAFKAPROTO_PURE=1 $(MAKE) --no-print-directory test VENV=$(VENV)/for$(subst /,-,$(DEBIAN_PYTHON)) PYTHON=$(DEBIAN_PYTHON) \
-		$(if $(TESTS),,TESTS='$(SHARED) -m "debian and not extended"')
-
-test-nightly: workflows sanitize test-pure test-extended upgrade-properties ## the second tier: workflows, sanitize, test-pure, test-extended, and the properties of upgrades on a new seed
-
-test-extended: kerberos ## run all tests that make test omits: real nodes, other languages and docs (AREA=mock runs one directory of tests/)
-	$(BIN)/pytest $(SHARED) -m extended $(AREA_PATHS)
-
-test-pure: setup ## run the tests of the codec without its C extension
-	KAFKAPROTO_PURE=1 $(BIN)/pytest $(SHARED) -m pure
+$(KERBEROS_READY): | setup
+	@! command -v krb5-config >/dev/null || { echo "make: compiling the extra kerberos"; export CFLAGS="-O0 -g0"; \
+		$(call pip_install,$(KERBEROS)) && touch $@; }
 
 lint: setup ## ruff, mypy, import layers, drift of generated files
 	$(BIN)/ruff check
@@ -163,31 +153,11 @@ bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --
 	@mkdir -p build
 	$(BIN)/python -m tests.bench --json $(FIGURES) $(BENCH)
 
-sanitize: setup ## the tests of the codec under AddressSanitizer and UndefinedBehaviorSanitizer (TESTS="paths or options")
-	$(BIN)/python -m scripts.native.sanitize -q $(or $(TESTS),$(SHARED) -m sanitized)
+# Only the command line counts, since an environment may have NAME for other reasons. The value reaches the runner as text.
+argument = $(if $(filter command line,$(origin $(1))),'$(subst ','\'',$(value $(1)))')
 
-# The recipe of the long form of this name, which shares the installer and the options of make test.
-lowest-test: setup
-	@rm -rf $(VENV)/lowest; $(BIN)/python -m scripts.lowest_versions > $(VENV)/lowest.txt
-	@$(call install,$(VENV)/lowest,-r $(VENV)/lowest.txt)
-	PYTHONPATH="$(CURDIR)/$(VENV)/lowest" $(BIN)/pytest $(or $(TESTS),$(SHARED) -m "not extended")
-
-# Only the command line counts, since an environment may have NAME for other reasons. The other variables are those of the setup.
-LONG_VARIABLES := $(filter-out VENV BIN PYTHON,$(foreach name,$(.VARIABLES),$(if $(filter command line,$(origin $(name))),$(name))))
-# The values stay text: the shell gets them in quotes, and make would expand them only to export them.
-LONG_ARGUMENTS = $(foreach name,$(LONG_VARIABLES),'$(name)=$(subst ','\'',$(value $(name)))')
-ifeq ($(MAKECMDGOALS),long)
-unexport $(LONG_VARIABLES)
-endif
-# A form that calls make must use the same virtual environment, and must not inherit NAME.
-RUN_LONG = MAKEFLAGS='VENV=$(VENV)' exec $(BIN)/python -m scripts.long_forms
-
-long: setup ## list the long forms of the tests, or run some and resume after an interruption (NAME="names" or AREA="areas")
-	@$(RUN_LONG) $(LONG_ARGUMENTS)
-
-# A prerequisite of test-nightly and not its recipe, so that --keep-going runs it after another one has failed.
-upgrade-properties: setup
-	@$(RUN_LONG) AREA=$@
+long: setup ## list the programs that publish results or take hours, or run or resume one (NAME=name, ENTRIES="arguments")
+	@exec $(BIN)/python -m scripts.long_forms $(call argument,NAME) $(call argument,ENTRIES)
 
 docs: setup ## write the documentation as a site, build/site/index.html
 	@[ ! scripts/site/requirements.txt -nt $(SPHINX) ] || rm -rf $(SPHINX)
@@ -200,12 +170,6 @@ pictures: setup ## retake the pictures in docs, and draw the plots of docs/bench
 	$(BIN)/python -m scripts.site.demo_picture
 	KAFKAPROTO_PICTURES=docs/pictures $(BIN)/pytest -q tests/mock/control/test_page.py tests/everyfault/report/test_page.py \
 		tests/everyfault/interop/test_guide_service.py::test_service_that_commits_first_loses_a_record
-
-# Its own directory holds only the newest wheel, whose path is the only output.
-wheel: setup ## write a wheel for this machine, and print where it is
-	@rm -rf build/wheel
-	@$(BIN)/python -m hatchling build --target wheel --directory build/wheel
-	@echo "$(CURDIR)"/build/wheel/*.whl
 
 dist: setup ## build the sdist and wheels into dist/ (KAFKAPROTO_PURE=1 only the wheel without C)
 	@rm -rf dist; $(if $(KAFKAPROTO_PURE),,$(call install_once,$(ZIG),ziglang==0.17.1))

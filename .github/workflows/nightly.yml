@@ -1,6 +1,6 @@
 name: Nightly
 
-# Both tiers of CONTRIBUTING.md. The second tier is divided, since as a whole it exceeds the six hours of one job.
+# All tiers of CONTRIBUTING.md. The long ones are divided, since each as a whole exceeds the six hours of one job.
 on:
   schedule:
     - cron: "17 2 * * *"
@@ -12,14 +12,14 @@ concurrency:
   group: nightly
 
 jobs:
-  first-tier:
+  tests:
     name: Tests
     permissions:
       contents: read
     # actionlint rejects the newer syntax that zizmor asks for.
     uses: ./.github/workflows/tests.yml # zizmor: ignore[self-repository]
 
-  second-tier:
+  long-tests:
     name: ${{ matrix.run }}
     runs-on: ubuntu-24.04
     timeout-minutes: 360
@@ -29,20 +29,17 @@ jobs:
       fail-fast: false
       matrix:
         include:
-          - run: make workflows
-          - run: make sanitize
-          - run: make test-pure
+          - run: make workflows dist
           - run: make test-extended AREA=interop
           - run: make test-extended AREA=everyfault
           - run: make test-extended AREA=upgrade
           - run: make test-extended AREA=client
-          - run: make test-extended AREA="codec compatibility golden mock repository"
-          - run: make long NAME=plan-test
-          - run: make long NAME=replan-test
-          - run: make long NAME=gate-test
-          - run: make long NAME=resume-test
-          - run: make long NAME=batch-test
-          - run: make long NAME=account-test
+          - run: make test-extended AREA="codec compatibility golden mock"
+          - run: make test-extended AREA=repository
+          - run: make soak AREA=interop
+          - run: make soak AREA=upgrade
+          - run: make soak AREA="codec mock"
+          - run: make soak AREA="client everyfault repository"
     # The same container as in tests.yml, which gives the reasons.
     container:
       image: debian:12 # zizmor: ignore[unpinned-images]

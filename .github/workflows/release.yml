@@ -1,6 +1,6 @@
 name: Release
 
-# A tag such as v0.11.0 publishes that version, once the first tier has passed. docs/dev/building.md says what this needs.
+# A tag such as v0.11.0 publishes that version, once the tests have passed. docs/dev/building.md says what this needs.
 on:
   push:
     tags: ["v*"]
@@ -11,7 +11,7 @@ concurrency:
   group: release
 
 jobs:
-  first-tier:
+  tests:
     name: Tests
     permissions:
       contents: read
@@ -40,7 +40,7 @@ jobs:
 
   publish:
     name: Publish
-    needs: [first-tier, build]
+    needs: [tests, build]
     runs-on: ubuntu-24.04
     environment: pypi
     permissions:

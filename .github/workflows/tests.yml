@@ -1,6 +1,6 @@
 name: Tests
 
-# The first tier of CONTRIBUTING.md. The release workflow calls this one for a tag.
+# What each change must pass. The release workflow calls this one for a tag.
 on:
   push:
     branches: ["**"]
@@ -14,8 +14,8 @@ concurrency:
   group: tests-${{ github.workflow }}-${{ github.ref }}-${{ github.sha }}
 
 jobs:
-  first-tier:
-    name: First tier
+  tests:
+    name: Tests
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:

@@ -1,9 +1,9 @@
-"""``python -m scripts.long_forms [NAME=... | AREA=...] [PARAMETER=... ...]``, as ``make long`` runs it."""
+"""``python -m scripts.long_forms [NAME [ENTRIES]]``, as ``make long`` runs it."""
 
 import sys
 
 from scripts.drift import ROOT
-from scripts.long_forms.command_line import main
+from scripts.long_forms.runner import main
 from scripts.long_forms.table import FORMS
 
 if __name__ == "__main__":

@@ -5,9 +5,10 @@ from __future__ import annotations
 import hashlib
 import os
 import subprocess
-from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
+
+from scripts.long_forms.table import GENERATED_FILES
 
 
 @dataclass(frozen=True)
@@ -15,14 +16,6 @@ class Checkout:
     """The project's directory."""
 
     root: Path
-    generated_files: Sequence[str]
-    """The files with the results of long forms. They are no part of the code, or a run would outdate itself."""
-
-    def describe_commit(self) -> str:
-        commit = self._find_head()
-        if commit is None:
-            return "an unknown commit"
-        return commit + (" with changes" if self._has_changes() else "")
 
     def find_exact_commit(self) -> str | None:
         """Return the commit that has exactly this code, or None."""
@@ -49,7 +42,7 @@ class Checkout:
 
     @property
     def _pathspecs(self) -> list[str]:
-        return ["--", ".", *(f":(exclude){path}" for path in self.generated_files)]
+        return ["--", ".", *(f":(exclude){path}" for path in GENERATED_FILES)]
 
     def _run_git(self, *arguments: str) -> str | None:
         # Otherwise git would describe a repository that merely contains an unpacked sdist.

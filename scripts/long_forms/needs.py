@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import os
 import shutil
 import subprocess
 import sys
@@ -11,8 +10,6 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-import kafkaproto
-from kafkaproto.backends.native import is_unwanted
 from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.binaries.java import find_java
 
@@ -27,7 +24,7 @@ class Need:
 
 
 def require_program(program: str) -> Need:
-    return Need(program, partial(_check_programs, program))
+    return Need(program, partial(_check_program, program))
 
 
 def find_postgres_directory() -> Path | None:
@@ -51,10 +48,8 @@ def _check_mariadb() -> str | None:
     return "no MariaDB; install Debian's mariadb-server-core and mariadb-client-core"
 
 
-def _check_programs(*alternatives: str) -> str | None:
-    if any(map(shutil.which, alternatives)):
-        return None
-    return f"no {' or '.join(alternatives)} on the PATH"
+def _check_program(program: str) -> str | None:
+    return None if shutil.which(program) else f"no {program} on the PATH"
 
 
 def _check_jdk() -> str | None:
@@ -74,44 +69,16 @@ def _check_python_3_11() -> str | None:
 
 
 def _check_node_requires_modules() -> str | None:
-    if problem := _check_programs("node"):
+    if problem := _check_program("node"):
         return problem
     probe = subprocess.run(["node", "--print", "process.features.require_module"], capture_output=True, check=False)
     return None if probe.stdout.strip() == b"true" else "node cannot require an ES module; use 20.19, or 22.12 or later"
 
 
-def _check_root() -> str | None:
-    return None if os.geteuid() == 0 else "the user is not root"
-
-
-def _check_cgroup2() -> str | None:
-    mounts = Path("/proc/mounts")
-    is_mounted = mounts.exists() and b" cgroup2 " in mounts.read_bytes()
-    return None if is_mounted else "no cgroup2 file system is mounted"
-
-
-def _check_proc() -> str | None:
-    return None if Path("/proc/self/fd").exists() else "there is no /proc, as Linux has it"
-
-
-def _check_native_codec() -> str | None:
-    """Its tests are skipped where it was not built, even in CI. A user who turns it off means that."""
-    if kafkaproto.backend != "pure" or is_unwanted():
-        return None
-    return "the codec in C was not built; make setup says why"
-
-
 JDK = Need("a JDK", _check_jdk)
-ROOT_USER = Need("root", _check_root)
-CGROUP2 = Need("cgroup2", _check_cgroup2)
-LINUX = Need("Linux", _check_proc)
-NATIVE_CODEC = Need("the codec in C", _check_native_codec)
-DEBIAN = Need("Debian", partial(_check_programs, "apt-get"))
 POSTGRES = Need("PostgreSQL", _check_postgres)
 MARIADB = Need("MariaDB", _check_mariadb)
 GO = require_program("go")
-NEW_NODE = Need("node or micromamba", partial(_check_programs, "node", "micromamba"))
-"""The test checks the version of Node.js itself, and installs a newer one with micromamba."""
 NODE = (require_program("node"), require_program("npm"))
 NODE_20_19 = Need("Node.js 20.19", _check_node_requires_modules)
 PYTHON_3_11 = Need("Python 3.11", _check_python_3_11)

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any, ParamSpec, TypedDict
 
 from scripts.long_forms.checkout import Checkout
-from scripts.long_forms.form import list_generated_files
-from scripts.long_forms.table import FORMS
 
+INTERRUPTED = 130
+"""The exit code of a form that has not finished, as after Ctrl-C. The same command then resumes that form."""
 RESULTS_VARIABLE = "LONG_FORM_PARTS"
 """The runner sets it to a JSON file, which has the result of each part, by its code and name."""
 
@@ -28,7 +28,7 @@ class _Slot:
 
     def __init__(self, name: str) -> None:
         self._path = Path(os.environ[RESULTS_VARIABLE])
-        self._checkout = Checkout(Path.cwd(), generated_files=list_generated_files(FORMS))
+        self._checkout = Checkout(Path.cwd())
         self._code_hash = self._checkout.hash_code()
         self._key = f"{self._code_hash} {name}"
 
@@ -38,7 +38,7 @@ class _Slot:
 
     def store(self, result: object) -> None:
         # An interrupted runner cannot know whether the code was changed and restored.
-        if self._checkout.hash_code() == self._code_hash:
+        if self._code_hash is not None and self._checkout.hash_code() == self._code_hash:
             draft = self._path.with_suffix(".new")
             draft.write_text(json.dumps({**self._read_results(), self._key: result}), "utf-8")
             draft.replace(self._path)

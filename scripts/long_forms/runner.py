@@ -1,100 +1,67 @@
-"""Runs the jobs of a batch one after another, and decides what a resumed batch keeps."""
+"""Lists the long forms, or runs one of them so that the same command resumes it after an interruption."""
 
 from __future__ import annotations
 
-import random
-import time
+import argparse
+import fcntl
+import hashlib
+import os
+import shlex
+import signal
+import subprocess
+import sys
 from collections.abc import Sequence
-from dataclasses import dataclass, replace
-from datetime import UTC, datetime
+from pathlib import Path
 
-from scripts.long_forms.checkout import Checkout
-from scripts.long_forms.execution import execute
-from scripts.long_forms.form import INTERRUPTED, Form
-from scripts.long_forms.parameters import SEED
-from scripts.long_forms.selection import Job
-from scripts.long_forms.state import Result, Run, State
+from scripts.long_forms.parts import INTERRUPTED, RESULTS_VARIABLE
+from scripts.long_forms.table import Form
 
 
-@dataclass(frozen=True)
-class Runner:
-    """The runner of one batch."""
+def main(arguments: Sequence[str], table: Sequence[Form], root: Path) -> int:
+    """Run the form that the arguments name in the checkout ``root``, and return its exit code."""
+    forms = {form.name: form for form in table}
+    parser = argparse.ArgumentParser(prog="make long")
+    parser.add_argument("name", metavar="NAME", nargs="?", choices=forms)
+    parser.add_argument("entries", metavar="ENTRIES", nargs="?", type=shlex.split, default=[])
+    # ENTRIES may begin with an option of the form, such as --help.
+    options = parser.parse_args(["--", *arguments] if arguments else [])
+    if options.name is None:
+        print(*map(_describe_form, table), 'Run one with: make long NAME=name [ENTRIES="arguments"]', sep="\n\n")
+        return 0
 
-    checkout: Checkout
-    state: State
-    batch_id: str
-
-    def run_jobs(self, jobs: Sequence[Job]) -> None:
-        for job in jobs:
-            earlier = self.find_run(job)
-            if earlier is not None and not earlier.is_for_code(self.checkout.hash_code()):
-                print(f"{job.form.name}: starting over, since its earlier run may have had other code", flush=True)
-                earlier = None
-            if earlier is not None and earlier.result in (Result.PASSED, Result.FAILED):
-                print(f"{job.form.name}: {earlier.result} before the interruption", flush=True)
-                continue
-            seed = _choose_seed(job) if earlier is None else earlier.seed
-            with self.state.lock_form(job.form.name) as lock_descriptor:
-                if earlier is None:
-                    self.state.locate_parts(job.form.name, self.batch_id).unlink(missing_ok=True)
-                self._run_job(job, seed, lock_descriptor)
-
-    def find_run(self, job: Job) -> Run | None:
-        """Return the job's last run in this batch."""
-        runs = [run for run in self.state.list_runs(job.form.name) if run.batch_id == self.batch_id]
-        return runs[-1] if runs else None
-
-    def _run_job(self, job: Job, seed: str | None, lock_descriptor: int) -> None:
-        form = job.form
-        parts_path = self.state.locate_parts(form.name, self.batch_id)
-        run = Run(
-            name=form.name,
-            start_time=datetime.now(UTC).strftime("%Y%m%dT%H%M%S.%fZ"),
-            batch_id=self.batch_id,
-            commit=self.checkout.describe_commit(),
-            code_hash=self.checkout.hash_code(),
-            variables=job.variables,
-            seed=seed,
-            result=Result.UNFINISHED,
-            has_earlier_parts=parts_path.exists(),
-        )
-        problems = [problem for need in form.needs if (problem := need.find_problem())]
-        if problems:
-            self.state.save(replace(run, result=Result.COULD_NOT_RUN, note="; ".join(problems)))
-            return
-        # This record keeps the seed for a resumption.
-        self.state.save(run)
-
-        log_path = self.state.locate_log(run)
-        print(f"{form.name}: running, with its output in {log_path}", flush=True)
-        command = form.build_command(job.values | {SEED: seed or ""})
-        old_content = self._read_rewritten_file(form)
-        start_time = time.monotonic()
-        exit_code = execute(
-            command,
-            directory=self.checkout.root,
-            log_path=log_path,
-            parts_path=parts_path,
-            lock_descriptor=lock_descriptor,
-        )
-        if exit_code == INTERRUPTED:
-            raise KeyboardInterrupt
-        run = replace(run, result=Result.PASSED, duration_s=round(time.monotonic() - start_time, 1))
-
-        if exit_code != 0:
-            run = replace(run, result=Result.FAILED, note=f"exit code {exit_code}")
-        elif self._read_rewritten_file(form) != old_content:
-            action = "run make generate, and review" if form.results else "review"
-            run = replace(run, note=f"{action} its changes to {form.page}")
-        if not run.is_for_code(self.checkout.hash_code()):
-            run = replace(run, code_hash=None)
-        self.state.save(run)
-
-    def _read_rewritten_file(self, form: Form) -> bytes | None:
-        return None if form.rewritten_file is None else (self.checkout.root / form.rewritten_file).read_bytes()
+    form = forms[options.name]
+    if problems := [problem for need in form.needs if (problem := need.find_problem())]:
+        sys.exit(f"make long: {form.name} cannot run: {'; '.join(problems)}")
+    directory = root / "build/long" / form.name
+    directory.mkdir(parents=True, exist_ok=True)
+    with (directory / "lock").open("w") as lock:
+        try:
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            sys.exit(f"make long: {form.name} is already running in this checkout")
+        return _run_form(form, options.entries, root, directory)
 
 
-def _choose_seed(job: Job) -> str | None:
-    if not job.form.takes_seed(job.values):
-        return None
-    return job.values.get(SEED) or str(random.getrandbits(32))
+def _describe_form(form: Form) -> str:
+    needs = [need.name for need in form.needs]
+    if form.is_timed:
+        needs.append("an idle machine")
+    facts = {"needs": ", ".join(needs), "duration": form.duration, "rewrites": form.results or form.page}
+    return "\n".join([f"{form.name}: {form.summary}", *(f"  {name:<9} {text}" for name, text in facts.items() if text)])
+
+
+def _run_form(form: Form, entries: Sequence[str], root: Path, directory: Path) -> int:
+    # Other arguments may give the same part another meaning, so they get another file.
+    parts_path = directory / f"{hashlib.sha256(shlex.join(entries).encode()).hexdigest()[:16]}.json"
+    # Where CI is true, a check that lacks Java or another program fails instead of being skipped.
+    environment = {**os.environ, "CI": "true", RESULTS_VARIABLE: str(parts_path)}
+    process = subprocess.Popen([sys.executable, "-m", form.module, *entries], cwd=root, env=environment)
+    # Ctrl-C reaches the form too, which needs time to stop its nodes. It cleans up only after that signal.
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    signal.signal(signal.SIGTERM, lambda *_: process.send_signal(signal.SIGINT))
+    exit_code = process.wait()
+    if exit_code == INTERRUPTED or exit_code < 0:
+        print("make long: interrupted; repeat the command to resume", file=sys.stderr)
+        return INTERRUPTED
+    parts_path.unlink(missing_ok=True)
+    return exit_code

@@ -1,308 +1,68 @@
-"""The table of long forms. To add one, write its entry; a new parameter also needs a parser in ``parameters.py``."""
+"""The long forms: the programs that publish results, or that take so long that they must be able to resume."""
 
 from __future__ import annotations
 
-from kafkaproto.schema.directories import BUNDLED_RELEASE
-from scripts.long_forms.form import Form
-from scripts.long_forms.needs import (
-    CGROUP2,
-    DEBIAN,
-    GO,
-    KAFKA,
-    LINUX,
-    MARIADB,
-    NATIVE_CODEC,
-    NEW_NODE,
-    NODE,
-    NODE_20_19,
-    POSTGRES,
-    PYTHON_3_11,
-    ROOT_USER,
-    require_program,
-)
+from dataclasses import dataclass
 
-# A test of a long form may take any time, so there is no timeout.
-_SEEDED = "KAFKAPROTO_SEED={KAFKAPROTO_SEED} KAFKAPROTO_ROUNDS={ROUNDS} PYTEST_TIMEOUT=0"
-_ON_CLUSTERS = _SEEDED + " KAFKAPROTO_CLUSTERS={CLUSTERS} KAFKAPROTO_FIRST_CLUSTER={FIRST}"
-_ON_RELEASES = "KAFKAPROTO_RELEASES={RELEASES}"
-_SERIAL = "pytest -q -s"
-_PARALLEL = "pytest -q -rfEP --numprocesses auto --maxprocesses 4"
-_UPGRADES = "tests/upgrade/property"
+from scripts.long_forms.needs import GO, KAFKA, MARIADB, NODE, NODE_20_19, POSTGRES, PYTHON_3_11, Need, require_program
 
-_ROUNDS = {"ROUNDS": "20"}
-_FROM_FIRST_CLUSTER = _ROUNDS | {"FIRST": "0"}
-_RELEASES = {"RELEASES": f"{BUNDLED_RELEASE} 4.2.1 4.0.2"}
+
+@dataclass(frozen=True, kw_only=True)
+class Form:
+    """A program that gets the words of ``ENTRIES`` as its arguments."""
+
+    name: str
+    summary: str
+    module: str
+    needs: tuple[Need, ...] = ()
+    duration: str = ""
+    """How long it takes on two cores, without ``ENTRIES``."""
+    is_timed: bool = False
+    """Whether it judges or publishes times, which other work on the machine would distort."""
+    page: str | None = None
+    """The page of the docs that shows its results."""
+    results: str | None = None
+    """A committed file that it rewrites instead of the page. ``make generate`` writes the page from that file."""
+
 
 _ALL_CLIENTS = (*KAFKA, GO, *NODE, require_program("cargo"))
 
 FORMS = (
     Form(
-        name="fuzz",
-        area="codec",
-        summary="random and damaged input for the codec, many times as much as in the tests",
-        command=f"{_SEEDED} pytest -q -rA tests/codec/property tests/client/admin/test_request_versions.py"
-        " tests/mock/containment tests/mock/decisions/test_authorizer.py"
-        f" {_UPGRADES}/test_config_commands.py {_UPGRADES}/test_request_logs.py",
-        defaults=_ROUNDS,
-        needs=(NATIVE_CODEC,),
-        duration="31 minutes on busy cores",
-    ),
-    Form(
-        name="sanitize",
-        area="codec",
-        summary="make sanitize, with a record of its result; TESTS takes paths or options",
-        command="make sanitize TESTS={TESTS}",
-        needs=(LINUX, require_program("gcc")),
-        duration="10 minutes on busy cores",
-    ),
-    Form(
-        name="wireshark-test",
-        area="codec",
-        summary="more than 10,000 random messages in tshark, compared with the codec",
-        command=f"{_SEEDED} pytest -q -rA tests/interop/test_wireshark.py",
-        defaults=_ROUNDS,
-        needs=(require_program("tshark"),),
-        duration="2 minutes on busy cores",
-    ),
-    Form(
-        name="capture-test",
-        area="codec",
-        summary="explain captures of 600 MB under a memory limit",
-        command="KAFKAPROTO_ROUNDS=2 PYTEST_TIMEOUT=0 pytest -q tests/codec/soak/test_large_captures.py",
-        needs=(LINUX,),
-        duration="3 minutes on busy cores",
-    ),
-    Form(
-        name="next-release-test",
-        area="codec",
-        summary="the quick tests after a rehearsed import of the next Kafka release",
-        command="python -m tests.repository.next_release_import",
-        needs=KAFKA,
-        duration="10 minutes",
-    ),
-    Form(
-        name="differential",
-        area="mock",
-        summary="the same random input to real Kafka and to us, far more than in the tests",
-        command=f"{_SEEDED} python -m scripts.long_forms.pytest_parts tests/interop/differential",
-        defaults=_ROUNDS,
-        needs=KAFKA,
-        duration="over 100 minutes on busy cores",
-    ),
-    Form(
-        name="quorum-test",
-        area="mock",
-        summary="the same random failures and voter changes on a real quorum and on the mock",
-        command="python -m tests.interop.differential.quorum_histories --count {COUNT} --seed={KAFKAPROTO_SEED}",
-        defaults={"COUNT": "30"},
-        needs=(LINUX, *KAFKA),
-        duration="45 minutes on busy cores",
-    ),
-    Form(
-        name="operator-test",
-        area="mock",
-        summary="the tests of the example operator on the mock and on real nodes of each release, with their times",
-        command=f"{_ON_RELEASES} python -m tests.interop.operator_times",
-        defaults={"RELEASES": "4.4 4.2 3.9"},
-        needs=KAFKA,
-        duration="30 minutes on busy cores",
-    ),
-    Form(
-        name="portable-test",
-        area="mock",
-        summary="the mock's own tests of the quorum and of API key 94, on real nodes",
-        command="pytest -q --real-nodes @tests/mock/portable_tests.txt",
-        needs=(LINUX, *KAFKA),
-        duration="25 minutes on busy cores",
-    ),
-    Form(
-        name="histories",
-        area="mock",
-        summary="random histories of nodes, brokers and partitions, far more than in the tests",
-        command=f"{_SEEDED} {_SERIAL} tests/mock/controller/test_random_histories.py"
-        " tests/mock/handlers/test_partition_histories.py tests/mock/node/test_concurrent_actions.py",
-        defaults=_ROUNDS,
-        duration="4 minutes on busy cores",
-    ),
-    Form(
-        name="handshake-test",
-        area="mock",
-        summary="TLS handshakes that stall, abort or are invalid, alongside valid clients",
-        command="python -m tests.mock.soak.handshakes --count {COUNT} --seed={KAFKAPROTO_SEED}",
-        defaults={"COUNT": "10000"},
-        duration="2 minutes",
-        is_timed=True,
-    ),
-    Form(
-        name="kill-test",
-        area="mock",
-        summary="kill -9 a mock with a data directory in the middle of writes",
-        command="python -m tests.support.mocks.kill --rounds {KILLS} --seed={KAFKAPROTO_SEED}",
-        defaults={"KILLS": "100"},
-        duration="3 minutes on busy cores",
-    ),
-    Form(
-        name="power-test",
-        area="mock",
-        summary="cut the power of a mock with a data directory at each change of a file",
-        command="python -m tests.mock.soak.power --rounds {ROUNDS} --seed={KAFKAPROTO_SEED}",
-        defaults=_ROUNDS,
-        needs=(LINUX,),
-        duration="5 minutes on busy cores",
-    ),
-    Form(
-        name="disk-test",
-        area="mock",
-        summary="a mock with a data directory on a disk that fails or is full now and then",
-        command="python -m tests.mock.soak.failing --rounds {ROUNDS} --seed={KAFKAPROTO_SEED}",
-        defaults=_ROUNDS,
-        needs=(LINUX,),
-        duration="2 minutes on busy cores",
-    ),
-    Form(
-        name="follow-test",
-        area="mock",
-        summary="a real broker follows the changes of the mock's leader",
-        command="python -m tests.mock.soak.following --rounds {ROUNDS} --seed={KAFKAPROTO_SEED}",
-        defaults=_ROUNDS,
-        needs=KAFKA,
-        duration="1 minute",
-        is_timed=True,
-    ),
-    Form(
-        name="nodes-test",
-        area="mock",
-        summary="real nodes of each release at the mock and at a real controller; NODES takes options, as --rounds 3",
-        command="python -m tests.mock.soak.nodes {NODES}",
-        needs=(LINUX, *KAFKA),
-        duration="5 minutes",
-        is_timed=True,
-    ),
-    Form(
-        name="plan-test",
-        area="upgrade-properties",
-        summary="execute upgrade plans on random mock clusters",
-        command=f"{_ON_CLUSTERS} {_SERIAL} {_UPGRADES}/test_planner.py {_UPGRADES}/test_restart_order.py",
-        defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "2000"},
-        duration="half an hour, or 73 minutes on busy cores",
-    ),
-    Form(
-        name="replan-test",
-        area="upgrade-properties",
-        summary="plan again after each step, with each kind of access",
-        command=f"{_ON_CLUSTERS} {_SERIAL} {_UPGRADES}/test_convergence.py",
-        defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "200"},
-        duration="22 minutes on busy cores",
-    ),
-    Form(
-        name="gate-test",
-        area="upgrade-properties",
-        summary="apply plans to mock clusters that are damaged, or in which a node fails",
-        command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_gates.py {_UPGRADES}/test_repairs.py",
-        defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "200"},
-        duration="30 minutes on busy cores",
-    ),
-    Form(
-        name="resume-test",
-        area="upgrade-properties",
-        summary="kill apply at each of its steps on mock clusters, and resume it",
-        command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_resumption.py {_UPGRADES}/test_transitions.py",
-        defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "5"},
-        duration="25 minutes on busy cores",
-    ),
-    Form(
-        name="batch-test",
-        area="upgrade-properties",
-        summary="roll mock clusters in batches, with wrong racks, moving replicas, failures and kills",
-        command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_batches.py",
-        defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "50"},
-        duration="12 minutes on busy cores",
-    ),
-    Form(
-        name="account-test",
-        area="upgrade-properties",
-        summary="judge apply from outside, with lost hosts, crashes, hanging requests and kills",
-        command=f"{_ON_CLUSTERS} {_PARALLEL} {_UPGRADES}/test_accounts.py",
-        defaults=_FROM_FIRST_CLUSTER | {"CLUSTERS": "200"},
-        duration="23 minutes on busy cores",
-    ),
-    Form(
-        name="upgrade-test",
-        area="real-upgrades",
-        summary="upgrade real clusters by the plan of kafka-upgrade; CASES takes names, patterns, --resume or --jobs 2",
-        command="python -m tests.upgrade.real_clusters --seed={KAFKAPROTO_SEED} {CASES}",
-        seed_options=("--seed", "--resume"),
-        needs=(*KAFKA, GO, require_program("dumpcap")),
-        duration='3 hours on busy cores with CASES="--jobs 2"',
-    ),
-    Form(
-        name="hosts-test",
-        area="real-upgrades",
-        summary="follow the systemd and Ansible guides on hosts with real systemd and sshd; CASES takes names",
-        command="python -m tests.upgrade.hosts {CASES}",
-        needs=(DEBIAN, ROOT_USER, CGROUP2),
-        duration="25 minutes on busy cores",
-    ),
-    Form(
-        name="kubernetes-test",
-        area="real-upgrades",
-        summary="follow the guide for StatefulSets on real Kubernetes; CASES takes names",
-        command="python -m tests.upgrade.kubernetes {CASES}",
-        needs=(DEBIAN, ROOT_USER, *KAFKA, require_program("micromamba")),
-        duration="half an hour",
-    ),
-    Form(
-        name="live-test",
-        area="real-upgrades",
-        summary="read running clusters of real Kafka over the wire, and rehearse with copies of them",
-        command=f"{_ON_RELEASES} pytest -q tests/upgrade/interop/test_live_clusters.py"
-        " tests/interop/test_rehearsals.py",
-        defaults=_RELEASES,
-        needs=KAFKA,
-        duration="2 minutes on busy cores",
-    ),
-    Form(
-        name="tools-test",
-        area="clients",
-        summary="our tools under every fault, and on real clusters of each release",
-        command=f"{_SEEDED} {_ON_RELEASES} pytest -q tests/client/soak/test_tool_faults.py"
-        " tests/client/interop/test_storage_tool.py tests/client/interop/test_reregister.py"
-        " tests/client/interop/test_tool_output_for_configs.py",
-        defaults=_ROUNDS | _RELEASES,
-        needs=KAFKA,
-        duration="11 minutes on busy cores",
-    ),
-    Form(
         name="clients-test",
-        area="clients",
         summary="clients in five languages at the mock",
-        command="python -m tests.mock.clients",
+        module="tests.mock.clients",
         needs=_ALL_CLIENTS,
-        duration="16 minutes on busy cores",
+        duration="a quarter of an hour",
         page="docs/reference/clients.md",
     ),
     Form(
-        name="suites-test",
-        area="clients",
-        summary="the integration suites of kafka-python and franz-go, with --real-brokers, its proxy and real Kafka",
-        command="python -u -m tests.mock.clients.suites",
-        needs=(*KAFKA, GO),
-        duration="9 minutes on busy cores",
+        name="operator-test",
+        summary="the times of the example operator's tests on the mock and on real nodes; ENTRIES takes releases",
+        module="tests.interop.operator_times",
+        needs=KAFKA,
+        duration="half an hour",
+        is_timed=True,
+    ),
+    Form(
+        name="upgrade-test",
+        summary="upgrade real clusters by the plan of kafka-upgrade; ENTRIES takes cases, --resume or --jobs 2",
+        module="tests.upgrade.real_clusters",
+        needs=(*KAFKA, GO, require_program("dumpcap")),
+        duration="three hours with --jobs 2",
     ),
     Form(
         name="failure-points",
-        area="every-fault",
-        summary="how clients handle every fault",
-        command="python -m tests.everyfault.long_forms.failure_points",
+        summary="how admin clients handle every fault",
+        module="tests.everyfault.long_forms.failure_points",
         needs=_ALL_CLIENTS,
         duration="20 minutes",
         page="docs/dev/client-fault-results.md",
     ),
     Form(
         name="delivery-test",
-        area="every-fault",
         summary="the verdicts on 16 producers and relays",
-        command="python -m tests.everyfault.long_forms.delivery {ENTRIES}",
+        module="tests.everyfault.long_forms.delivery",
         needs=(*KAFKA, GO),
         duration="half an hour",
         is_timed=True,
@@ -310,34 +70,16 @@ FORMS = (
         results="docs/results/delivery.jsonl",
     ),
     Form(
-        name="fates-test",
-        area="every-fault",
-        summary="the verdicts on 10,000 simulated services whose losses are known",
-        command=f"{_SEEDED} {_SERIAL} tests/everyfault/property",
-        defaults={"ROUNDS": "40"},
-        duration="15 minutes on busy cores",
-    ),
-    Form(
         name="relay-test",
-        area="every-fault",
         summary="all default cases on a correct relay, also on a busy machine, and on the defect of each situation",
-        command="python -m tests.everyfault.long_forms.correct_relay {ENTRIES}",
+        module="tests.everyfault.long_forms.correct_relay",
         needs=KAFKA,
-        duration="63 to 83 minutes on busy cores",
-    ),
-    Form(
-        name="client-defects-test",
-        area="every-fault",
-        summary="every-fault finds the released defects of three clients",
-        command="python -m tests.everyfault.long_forms.client_defects {ENTRIES}",
-        needs=(*KAFKA, GO, NEW_NODE),
-        duration="8 minutes on busy cores",
+        duration="an hour and a quarter",
     ),
     Form(
         name="services-test",
-        area="every-fault",
         summary="the verdicts on services; ENTRIES also takes options, as --runs 3",
-        command="python -m tests.everyfault.long_forms.services {ENTRIES}",
+        module="tests.everyfault.long_forms.services",
         needs=(*KAFKA, GO, *NODE, require_program("sqlite3")),
         duration="three and a half hours",
         is_timed=True,
@@ -346,9 +88,8 @@ FORMS = (
     ),
     Form(
         name="dependencies-test",
-        area="every-fault",
         summary="the verdicts on services with a database, an API or callers; ENTRIES also takes options",
-        command="python -m tests.everyfault.long_forms.dependencies {ENTRIES}",
+        module="tests.everyfault.long_forms.dependencies",
         needs=(*KAFKA, GO, POSTGRES, MARIADB, require_program("curl")),
         duration="three hours",
         is_timed=True,
@@ -357,31 +98,15 @@ FORMS = (
     ),
     Form(
         name="public-bugs-test",
-        area="every-fault",
         summary="how many public bugs the default cases find, after a reproduction of each on plain Kafka",
-        command="python -m tests.everyfault.long_forms.public_bugs {ENTRIES}",
+        module="tests.everyfault.long_forms.public_bugs",
         needs=(*KAFKA, GO, *NODE, NODE_20_19, PYTHON_3_11, MARIADB),
         duration="four hours",
         is_timed=True,
         page="docs/reference/public-bugs.md",
         results="docs/results/public-bugs.jsonl",
     ),
-    Form(
-        name="lowest-test",
-        area="project",
-        summary="the quick tests on the lowest declared versions of the dependencies; TESTS takes paths or options",
-        command="make lowest-test TESTS={TESTS}",
-        needs=KAFKA,
-        duration="22 minutes on busy cores",
-    ),
-    Form(
-        name="bench",
-        area="project",
-        summary="make bench, with a record of its result; BENCH takes options, and FIGURES a file",
-        command="make bench BENCH={BENCH} FIGURES={FIGURES}",
-        # Without one of these, it would leave out rows and still pass.
-        needs=(*KAFKA, GO, require_program("cc"), require_program("tshark")),
-        duration="65 minutes",
-        is_timed=True,
-    ),
 )
+
+GENERATED_FILES = [path for form in FORMS for path in (form.page, form.results) if path]
+"""The files with the results of long forms. They are no part of the code, or a run would outdate itself."""

@@ -1,6 +1,6 @@
 """Runs the tests of the example operator on the mock and on real nodes, and prints the time on each side.
 
-KAFKAPROTO_RELEASES lists the releases, such as ``4.4 3.9``.
+The arguments are the releases, such as ``4.4 3.9``.
 """
 
 import os
@@ -27,7 +27,7 @@ def run_example(release, *options):
 
 def main():
     exit_code = 0
-    for release in os.environ.get("KAFKAPROTO_RELEASES", NEWEST_RELEASE).split():
+    for release in sys.argv[1:] or (NEWEST_RELEASE, "4.2", "3.9"):
         has_mock_passed, mock_times = run_example(release)
         has_kafka_passed, kafka_times = run_example(release, "--real-nodes")
         names = mock_times.keys() & kafka_times.keys()

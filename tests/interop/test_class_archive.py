@@ -20,7 +20,7 @@ from mockcontroller.real_kafka.process import RealNode
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.support.real_kafka.nodes import RealController
-from tests.support.releases import NEWEST
+from tests.support.releases import NEWEST, list_tested_versions
 
 OLDEST = "3.7.2"
 LOADED_FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
@@ -74,7 +74,7 @@ def assert_prints_only_a_uuid(result):
     assert len(result.stdout) == len("zbYBjy6jQsecZuWVTQWD4g\n"), result
 
 
-@pytest.mark.parametrize("version", [OLDEST, *os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()])
+@pytest.mark.parametrize("version", [OLDEST, *list_tested_versions(default=NEWEST)])
 def test_a_tool_loads_its_classes_from_the_archive(kafka_tools, tmp_path, version):
     tools = copy_release_and_write_archive(kafka_tools(version), tmp_path / "cache")
     config = tmp_path / "empty.properties"

@@ -15,10 +15,10 @@ from tests.support.codec.producer_samples import (
     build_snapshot,
     draw_producer,
 )
-from tests.support.codec.random_messages import ROUNDS, random_damage
+from tests.support.codec.random_messages import random_damage
 from tests.support.real_kafka.resident_tools import resident_tools
 from tests.support.releases import NEWEST
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 ENTRY_COUNT = 200 * ROUNDS
 DAMAGED_COPIES = 60 * ROUNDS

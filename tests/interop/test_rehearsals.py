@@ -1,7 +1,7 @@
 """Runs docs/guides/upgrades/rehearsal.md on a copy of a running Kafka cluster, which must not be affected.
 
 The cluster has the real broker 1, and the mock brokers 2 and 3.
-`make long NAME=live-test` runs this with more releases than the newest. Covers N4 of docs/dev/requirements.md.
+`make soak` runs this with more releases than the newest. Covers N4 of docs/dev/requirements.md.
 """
 
 from __future__ import annotations
@@ -10,6 +10,8 @@ from collections.abc import Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
 from pathlib import Path
 from typing import Literal, NamedTuple
+
+import pytest
 
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.messages import (
@@ -28,6 +30,8 @@ from tests.support.docs.pages import Reader
 from tests.support.mocks.broker_process import running_broker_process
 from tests.support.paths import ROOT
 from tests.support.real_kafka.nodes import RealBroker, RealController, RealNode, reserve_port
+
+pytestmark = pytest.mark.soak
 
 PAGE, _, _ = (ROOT / "docs/guides/upgrades/rehearsal.md").read_text("utf-8").partition("## Rehearse the roll")
 """The part that needs a real cluster."""

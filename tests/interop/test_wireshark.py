@@ -31,12 +31,15 @@ from kafkaproto.schema.model import MessageKind
 from kafkaproto.schema.names import snake_case
 from tests.interop.tshark import ERROR_FILTER, Tshark, write_tshark_inputs
 from tests.support.codec.forks import FORK_TAG, REQUEST, build_tagged_field, copy_definition, write_overlay
-from tests.support.codec.random_messages import BUNDLED, PAIRS, ROUNDS, random_damage, random_message
+from tests.support.codec.random_messages import BUNDLED, PAIRS, random_damage, random_message
 from tests.support.docs.console import Session
 from tests.support.docs.pages import Reader
 from tests.support.paths import ROOT
 from tests.support.recordings.captures import load_capture
+from tests.support.seeding import ROUNDS
 from tests.support.user_files.samples import DATA
+
+pytestmark = pytest.mark.soak
 
 CLIENT = Address("127.0.0.1", 40000)
 SERVER = Address("127.0.0.1", 9093)

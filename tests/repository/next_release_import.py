@@ -1,7 +1,4 @@
-"""Imports the next Kafka release into a copy of the source tree, by the steps of docs/dev/recipes.md.
-
-As a program, it then runs the quick tests in that copy. Only a few may fail, which ask for new measurements or notes.
-"""
+"""Imports the next Kafka release into a copy of the source tree, by the steps of docs/dev/recipes.md."""
 
 from __future__ import annotations
 
@@ -10,12 +7,8 @@ import os
 import shutil
 import subprocess
 import sys
-import tempfile
 import zipfile
 from pathlib import Path
-from xml.etree import ElementTree
-
-import pytest
 
 from kafkaproto.kraft.binaries.distribution import KafkaDistribution
 from scripts.import_release import facts
@@ -25,7 +18,6 @@ from tests.support.releases import NEWEST
 
 BIN = Path(sys.executable).parent
 
-_MAX_FAILURES = 15
 _CHANGED_JARS = {f"kafka-clients-{NEWEST}.jar": "message", f"kafka-metadata-{NEWEST}.jar": "metadata"}
 """The module whose definitions each jar has."""
 
@@ -85,28 +77,3 @@ def _copy_with_next_definitions(jar: Path, target: Path, module: str) -> None:
         kept_members = {name: original.read(name) for name in original.namelist()}
         for name, content in (kept_members | members).items():
             copy.writestr(name, content)
-
-
-def main() -> int:
-    with tempfile.TemporaryDirectory() as directory:
-        source = import_next_release(Path(directory))
-        report = Path(directory) / "report.xml"
-        options = [
-            "-q",
-            "--tb=short",
-            "-m",
-            "not extended",
-            "--numprocesses=auto",
-            "--dist=loadfile",
-            f"--junitxml={report}",
-        ]
-        env = os.environ | source.env | {"PYTHONSAFEPATH": ""}
-        result = subprocess.run([sys.executable, "-m", "pytest", *options], cwd=source.root, env=env, check=False)
-        (suite,) = ElementTree.parse(report).iter("testsuite")
-    failure_count = int(suite.get("failures")) + int(suite.get("errors"))
-    print(f"{failure_count} tests fail after the import of {NEXT}; the limit is {_MAX_FAILURES}")
-    return int(result.returncode != pytest.ExitCode.TESTS_FAILED or failure_count > _MAX_FAILURES)
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -9,6 +9,8 @@ pytest_plugins = ["pytester"]
 
 FILES = {
     "tests/a/soak/test_a": "def test_slow(): pass\n@pytest.mark.core\ndef test_core(): pass",
+    "tests/a/test_e": "@pytest.mark.soak_only\ndef test_long(): pass",
+    "tests/a/property/test_f": "def test_random(): pass",
     "tests/a/interop/test_b": "pytestmark = pytest.mark.quick\ndef test_excepted(): pass\n"
     "@pytest.mark.extended\ndef test_not_excepted(): pass",
     "tests/a/test_c": "def test_quick(): pass\n@pytest.mark.extended\ndef test_marked(): pass",
@@ -19,15 +21,16 @@ FILES = {
 @pytest.mark.parametrize(
     ("expression", "names"),
     [
-        ("not extended", ["test_excepted", "test_parser", "test_quick"]),
-        ("extended", ["test_core", "test_marked", "test_not_excepted", "test_slow"]),
+        ("not extended", ["test_excepted", "test_parser", "test_quick", "test_random"]),
+        ("soak", ["test_core", "test_long", "test_random", "test_slow"]),
+        ("extended and not soak_only", ["test_core", "test_marked", "test_not_excepted", "test_slow"]),
         ("core", ["test_core"]),
         ("debian and not extended", ["test_parser"]),
     ],
 )
-def test_each_test_is_quick_or_extended(pytester, expression, names):
+def test_each_tier_selects_its_tests(pytester, expression, names):
     pytester.makepyfile(**{name: f"import pytest\n{text}" for name, text in FILES.items()})
-    pytester.makeini("[pytest]\nmarkers =\n extended\n quick\n core\n debian")
+    pytester.makeini("[pytest]\nmarkers =\n extended\n quick\n core\n debian\n soak\n soak_only")
 
     passes, _, _ = pytester.inline_run("-m", expression, plugins=[tiers]).listoutcomes()
 

@@ -1,16 +1,16 @@
-"""The workflows run the first tier before a change or a release, and all of the second tier at night."""
+"""The workflows run ``.ci/run`` before a change or a release, and the extended and soak tests at night."""
 
-import re
+from types import SimpleNamespace
 
 import pytest
 import yaml
 
-from scripts.long_forms.table import FORMS
 from tests.support.paths import ROOT
+from tests.support.tiers import list_directory_markers
 
 DIRECTORY = ROOT / ".github/workflows"
 TESTS = ROOT / "tests"
-FIRST_TIER = "./.github/workflows/tests.yml"
+CHECKS = "./.github/workflows/tests.yml"
 EVENTS = True
 """The key ``on``, which YAML reads as a boolean."""
 
@@ -21,7 +21,7 @@ def read_workflow(name):
     return yaml.safe_load((DIRECTORY / name).read_text("utf-8"))
 
 
-def test_first_tier_runs_at_each_push_and_pull_request():
+def test_ci_script_runs_at_each_push_and_pull_request():
     workflow = read_workflow("tests.yml")
     (job,) = workflow["jobs"].values()
 
@@ -29,21 +29,28 @@ def test_first_tier_runs_at_each_push_and_pull_request():
     assert job["steps"][-1] == {"run": ".ci/run"}
 
 
-def test_tag_publishes_only_after_the_first_tier():
+def test_tag_publishes_only_after_the_ci_script():
     jobs = read_workflow("release.yml")["jobs"]
 
-    assert FIRST_TIER in [jobs[name].get("uses") for name in jobs["publish"]["needs"]]
+    assert CHECKS in [jobs[name].get("uses") for name in jobs["publish"]["needs"]]
     assert "if" not in jobs["publish"]
 
 
-def test_nightly_jobs_cover_the_second_tier():
-    matrix = read_workflow("nightly.yml")["jobs"]["second-tier"]["strategy"]["matrix"]
-    commands = [entry["run"] for entry in matrix["include"]]
-    targets = re.search(r"^test-nightly: (.*) ##", (ROOT / "Makefile").read_text("utf-8"), re.MULTILINE)[1].split()
-    expected = {f"make {target}" for target in targets} - {"make test-extended", "make upgrade-properties"}
-    expected |= {f"make long NAME={form.name}" for form in FORMS if form.area == "upgrade-properties"}
-    extended = [command for command in commands if command.startswith("make test-extended AREA=")]
-    areas = [area for command in extended for area in command.partition("=")[2].strip('"').split()]
+def list_areas_with(marker):
+    """Return the directories of tests/ in which pytest selects a test by this marker."""
+    config = SimpleNamespace(rootpath=ROOT)
+    return {
+        path.relative_to(TESTS).parts[0]
+        for path in TESTS.glob("*/**/test_*.py")
+        if marker in list_directory_markers(path, config) or f"mark.{marker}" in path.read_text("utf-8")
+    }
 
-    assert sorted(commands) == sorted([*expected, *extended])
-    assert sorted(areas) == sorted({path.relative_to(TESTS).parts[0] for path in TESTS.glob("*/**/test_*.py")})
+
+@pytest.mark.parametrize(("target", "marker"), [("test-extended", "extended"), ("soak", "soak")])
+def test_nightly_jobs_cover_each_area_of_a_tier_once(target, marker):
+    matrix = read_workflow("nightly.yml")["jobs"]["long-tests"]["strategy"]["matrix"]
+    commands = [entry["run"] for entry in matrix["include"] if entry["run"].startswith(f"make {target} AREA=")]
+    areas = [area for command in commands for area in command.partition("=")[2].strip('"').split()]
+
+    assert len(areas) == len(set(areas))
+    assert list_areas_with(marker) <= set(areas)

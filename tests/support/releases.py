@@ -1,9 +1,12 @@
 """The Kafka releases that tests run, which follow the imported ones."""
 
+import os
+
 from kafkaproto import SchemaSet
 from kafkaproto.protocol.releases import RELEASES, get_measured_version, is_since, release_facts, release_number
 from kafkaproto.schema.directories import BUNDLED_RELEASE
 from mockcontroller.options.table import DEFAULT_RELEASE
+from tests.support.seeding import IS_SOAK
 
 NEWEST = BUNDLED_RELEASE
 """The newest release with its patch number, as real Kafka needs it."""
@@ -24,6 +27,12 @@ NEXT_RELEASE = f"{_MAJOR}.{_MINOR + 1}"
 
 RELEASES_SINCE_4_0 = tuple(release for release in RELEASES if is_since(release, "4.0"))
 VERSIONS_SINCE_4_0 = tuple(map(get_measured_version, RELEASES_SINCE_4_0))
+
+
+def list_tested_versions(default):
+    """Return the versions of KAFKAPROTO_RELEASES. Otherwise ``make soak`` has three, and other runs ``default``."""
+    versions = [NEWEST, "4.2.1", "4.0.2"] if IS_SOAK else [default]
+    return os.environ.get("KAFKAPROTO_RELEASES", "").split() or versions
 
 
 def get_versions(name):

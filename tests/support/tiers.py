@@ -1,21 +1,24 @@
-"""The pytest plugin that gives each test the markers of its directory. ``pyproject.toml`` explains the markers.
+"""The pytest plugin that gives each test the markers of its directory.
 
-Each target of the Makefile selects its tests by those markers alone.
+``pyproject.toml`` explains the markers. Each target of the Makefile selects its tests by those alone.
 """
 
 import re
 
 import pytest
 
+_QUICK = "not extended"
 _BACK_ENDS = ("pure", "sanitized")
 MARKERS_BY_DIRECTORY = {
     "interop": ("extended",),
-    "soak": ("extended",),
+    "soak": ("extended", "soak"),
+    "property": ("soak",),
+    "interop/differential": ("soak",),
     "golden": _BACK_ENDS,
     "codec/compiler": _BACK_ENDS,
     "codec/property": _BACK_ENDS,
     "codec/records": _BACK_ENDS,
-    "mock/containment": _BACK_ENDS,
+    "mock/containment": (*_BACK_ENDS, "soak"),
     "codec/messages": ("pure",),
     "codec/native": ("sanitized",),
     "codec/config": ("debian",),
@@ -35,20 +38,25 @@ def list_directory_markers(path, config):
 
 @pytest.hookimpl(wrapper=True, optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
-    """Give tests on mocks a further worker, which uses the time that the others wait for timers and the disk."""
+    """Give the quick tests a further worker, which uses the time that the others wait for timers and the disk."""
     processor_count = yield
-    is_on_mocks = config.getoption("markexpr").endswith(("not extended", "apply"))
-    return processor_count + 1 if is_on_mocks else processor_count
+    return processor_count + 1 if config.getoption("markexpr") == _QUICK else processor_count
 
 
 def pytest_ignore_collect(collection_path, config):
-    """Save the time that importing a module takes, if it cannot have the marker of a small target."""
-    match = re.fullmatch(r"(apply|core|debian|pure|sanitized)( and not extended)?", config.getoption("markexpr"))
-    if match is None or not collection_path.match("test_*.py"):
+    """Save the time that importing a module takes, if none of its tests can have the selected marker."""
+    if not collection_path.match("test_*.py"):
         return None
-    if match[1] in list_directory_markers(collection_path, config):
+    expression = config.getoption("markexpr")
+    directory_markers = list_directory_markers(collection_path, config)
+    if expression == _QUICK and "extended" in directory_markers:
+        required = "quick"
+    elif match := re.fullmatch(r"(core|debian|pure|sanitized|soak)( and not extended)?", expression):
+        required = match[1]
+    else:
         return None
-    return None if f"mark.{match[1]}" in collection_path.read_text("utf-8") else True
+    may_match = required in directory_markers or f"mark.{required}" in collection_path.read_text("utf-8")
+    return None if may_match else True
 
 
 def pytest_itemcollected(item):
@@ -57,5 +65,7 @@ def pytest_itemcollected(item):
         names = [name for name in names if name != "extended"]
     if "browser" in item.fixturenames:
         names.append("extended")
+    if item.get_closest_marker("soak_only"):
+        names += ["extended", "soak"]
     for name in names:
         item.add_marker(name)

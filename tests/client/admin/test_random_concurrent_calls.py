@@ -1,18 +1,18 @@
 """Properties of one client's concurrent reads and writes, under cancellation and the faults of a `SimulatedBroker`.
 
 Each round has its own seed, which chooses the calls, the faults and the settings. Each call names a topic of its own,
-so that its requests and its response can be recognized. ``KAFKAPROTO_ROUNDS`` multiplies the number of rounds.
+so that its requests and its response can be recognized. ``make soak`` multiplies the number of rounds.
 """
 
 from __future__ import annotations
 
 import math
-import os
 import random
 from collections import Counter
 from contextvars import ContextVar
 from dataclasses import dataclass, field
 
+import pytest
 import trio
 import trio.testing
 
@@ -37,9 +37,12 @@ from kafkaproto.messages.describe_configs_request import DescribeConfigsResource
 from kafkaproto.messages.incremental_alter_configs_request import AlterConfigsResource
 from kafkaproto.protocol.api_keys import ApiKey
 from tests.client.admin.simulated_broker import ADDRESS, FAULTS, STALL_S, Exchange, SimulatedBroker
+from tests.support import seeding
 from tests.support.client.scripted_cluster import LOGIN
 
-ROUNDS = 60 * int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
+pytestmark = pytest.mark.soak
+
+ROUNDS = 60 * seeding.ROUNDS
 MAX_ROUNDS = 10 * ROUNDS
 """With some seeds, a rare event needs more rounds than usual."""
 CALLS_PER_ROUND = 40

@@ -13,9 +13,10 @@ from kafkaproto.common.constants import BROKER_ENDPOINTS
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.schema.model import MessageKind
 from tests.support.client.scripted import BROKER_APIS, CLOSE, Network, ScriptedNode, build_cluster_response
-from tests.support.codec.random_messages import BUNDLED, PAIRS, ROUNDS, random_message
+from tests.support.codec.random_messages import BUNDLED, PAIRS, random_message
+from tests.support.seeding import ROUNDS
 
-pytestmark = [pytest.mark.pure, pytest.mark.sanitized]
+pytestmark = [pytest.mark.pure, pytest.mark.sanitized, pytest.mark.soak]
 
 
 REQUESTS = sorted({name for name, _ in PAIRS if BUNDLED.schema(name).kind is MessageKind.REQUEST})

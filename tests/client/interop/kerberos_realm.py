@@ -18,7 +18,9 @@ def require_kerberos():
     """Without the KDC or the extra, fail in CI and skip elsewhere."""
     has_programs = all(shutil.which(name, path=_PATH) for name in ("krb5kdc", "kadmin.local", "kinit"))
     if not has_programs or importlib.util.find_spec("gssapi") is None:
-        skip_or_fail("needs Debian's krb5-kdc, krb5-admin-server, krb5-user and libkrb5-dev, and then `make kerberos`")
+        skip_or_fail(
+            "needs Debian's krb5-kdc, krb5-admin-server, krb5-user and libkrb5-dev, and then `make test-extended`"
+        )
 
 
 def write_krb5_config(path, port):

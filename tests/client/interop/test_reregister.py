@@ -24,6 +24,8 @@ from tests.support.real_kafka.nodes import RealBroker, add_stale_registration
 from tests.support.real_kafka.voters import create_voters, start_voters
 from tests.support.releases import NEWEST
 
+pytestmark = pytest.mark.soak
+
 LEADER_ID = 1
 OBSERVER_ID = 2
 UNKNOWN_ID = 8

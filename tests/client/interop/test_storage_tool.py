@@ -5,7 +5,6 @@ Covers C6 of docs/dev/requirements.md.
 
 from __future__ import annotations
 
-import os
 import re
 import subprocess
 from collections.abc import Callable
@@ -21,12 +20,14 @@ from kafkaproto.protocol.releases import release_of
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.support.real_kafka.nodes import RealBroker, RealController, Voter, random_uuid, reserve_port, wait_until
 from tests.support.real_kafka.our_tools import run_our_tool
-from tests.support.releases import NEWEST
+from tests.support.releases import NEWEST, list_tested_versions
+
+pytestmark = pytest.mark.soak
 
 Quorum = Literal["dynamic", "static"]
 KRAFT_VERSIONS = {"static": "0", "dynamic": "1"}
-VERSIONS = os.environ.get("KAFKAPROTO_RELEASES", "4.0.2").split()
-"""The releases of the `broker` fixture. `make long NAME=tools-test` sets several."""
+VERSIONS = list_tested_versions(default="4.0.2")
+"""The releases of the `broker` fixture. `make soak` sets several."""
 
 # The first release that has each capability.
 KRAFT_VERSION_SINCE = (3, 9)

@@ -2,10 +2,14 @@
 
 from pathlib import Path
 
+import pytest
+
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.support.real_kafka.fixtures import RealCluster
 from tests.support.real_kafka.our_tools import run_our_tool
 from tests.support.releases import NEWEST
+
+pytestmark = pytest.mark.soak
 
 # The options of each command, in the order in which they run. {broker} and {controller} are the ids of the two nodes.
 BROKER_COMMANDS = {

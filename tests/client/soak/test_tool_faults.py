@@ -1,10 +1,8 @@
 """Tests that the tools' mutating commands report their true outcome when a fault is injected at one of their requests.
 
 The faults are leader changes, leader crashes, dropped connections and NOT_CONTROLLER. They are injected at writes and
-at the first DescribeQuorum, or at every request if the environment variable KAFKAPROTO_ROUNDS is above 1.
+at the first DescribeQuorum, or at every request in ``make soak``.
 """
-
-import os
 
 import pytest
 
@@ -15,11 +13,11 @@ from mockcontroller import every_fault, running_cluster
 from mockcontroller.options.api_names import api_keys
 from tests.client.soak.tool_runner import VIA_BROKER, VIA_CONTROLLER, ToolRunner
 from tests.client.soak.tool_scenarios import CLUSTER_OPTIONS, SCENARIOS, STALE_ID, UNPATCHED_4_2
+from tests.support.seeding import IS_SOAK
 
 # The fixture shortens the waits in the safety checks of --reregister.
 pytestmark = pytest.mark.usefixtures("short_guard_waits")
 
-IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
 WRITE_APIS = (
     "UnregisterBroker", "UnregisterController", "ControllerRegistration", "AddRaftVoter", "RemoveRaftVoter",
     "UpdateFeatures", "IncrementalAlterConfigs", "AlterClientQuotas", "AlterUserScramCredentials",
@@ -28,7 +26,7 @@ WRITE_KEYS = {api_keys()[api] for api in WRITE_APIS}
 SHORT_FAULTS = ",".join(
     f"{fault}@{api}" for fault in DEFAULT_FAULTS.split(",") for api in (*WRITE_APIS, "DescribeQuorum#1")
 )
-FAULTS = DEFAULT_FAULTS if IS_LONG_RUN else SHORT_FAULTS
+FAULTS = DEFAULT_FAULTS if IS_SOAK else SHORT_FAULTS
 TESTED_FETCH_COUNT = 4
 """``--reregister`` reads the metadata log with at least this many Fetch requests."""
 

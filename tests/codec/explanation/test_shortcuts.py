@@ -12,9 +12,11 @@ from kafkaproto.explanation.reading import find_end, iter_rows
 from kafkaproto.explanation.tracing import trace
 from tests.codec.property.codec_cases import note_case
 from tests.support.codec.large_messages import build_metadata_response
-from tests.support.codec.random_messages import BUNDLED, PAIRS, ROUNDS, get_layout, random_damage, random_message
+from tests.support.codec.random_messages import BUNDLED, PAIRS, get_layout, random_damage, random_message
 from tests.support.recordings.corpora import load_rows
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
+
+pytestmark = pytest.mark.soak
 
 ROW_FIELDS = [field.name for field in fields(Row)]
 

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 
 from kafkaproto import Message
-from tests.support.codec.random_messages import PAIRS, ROUNDS
+from tests.support.codec.random_messages import PAIRS
 from tests.support.recordings.corpora import walk_structs
 from tests.support.releases import VERSION_COUNT_OF_4_4
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 CASES_PER_VERSION = 3
 

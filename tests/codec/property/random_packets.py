@@ -8,8 +8,8 @@ from kafkaproto.captures.pcap_reader import Packet
 from tests.support.captures import builders
 from tests.support.captures.builders import CLIENT, NODES, NODES_6, PROXY_HEADERS, SERVER, TUNNELS, build_connection
 from tests.support.captures.conversations import build_conversation
-from tests.support.codec.random_messages import ROUNDS, random_damage
-from tests.support.seeding import SEED
+from tests.support.codec.random_messages import random_damage
+from tests.support.seeding import ROUNDS, SEED
 
 FRAMES = build_conversation(exchange_count=6)
 """Requests and responses in turn, all different."""

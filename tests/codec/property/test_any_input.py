@@ -22,8 +22,8 @@ from kafkaproto.protocol import prefixes
 from kafkaproto.protocol.frames import with_length
 from kafkaproto.schema.directories import bundled_directory
 from kafkaproto.schema.parse import parse_message
-from tests.support.codec.random_messages import BUNDLED, PAIRS, ROUNDS, random_bytes, random_damage, random_message
-from tests.support.seeding import SEED
+from tests.support.codec.random_messages import BUNDLED, PAIRS, random_bytes, random_damage, random_message
+from tests.support.seeding import ROUNDS, SEED
 
 CASES_PER_VERSION = 3
 MIN_CASES_PER_OUTCOME = 100

@@ -17,9 +17,9 @@ from kafkaproto.records import (
     iter_batches,
     record_decoder,
 )
-from tests.support.codec.random_messages import ROUNDS, random_damage
+from tests.support.codec.random_messages import random_damage
 from tests.support.codec.record_samples import RECORDS_AT, seal
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.skipif(batch.IN_C is None, reason="the codec in C was not built, or is turned off")
 

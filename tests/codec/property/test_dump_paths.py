@@ -14,9 +14,9 @@ from kafkaproto.schema.model import MessageKind
 from kafkaproto.tools.inspect import dump_log
 from kafkaproto.tools.inspect.dump_records import Renderer
 from tests.support.codec.log_history import generate_history
-from tests.support.codec.random_messages import BUNDLED, PAIRS, ROUNDS, random_message
+from tests.support.codec.random_messages import BUNDLED, PAIRS, random_message
 from tests.support.coordinator_keys import encode_coordinator_key
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 MESSAGES_PER_VERSION = 4
 UNUSUAL_CONFIG_NAMES = ("a", '"', "\\", "\x7f", "\n", "é")

@@ -9,8 +9,8 @@ from kafkaproto import DecodeError, SchemaSet
 from kafkaproto.fixtures.files import build_files
 from kafkaproto.fixtures.values import format_value
 from kafkaproto.message_codec import codec_of
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.recordings.fixture_files import check_field_types
+from tests.support.seeding import ROUNDS
 
 FIXED_TYPES = ["bool", "int8", "int16", "uint16", "int32", "uint32", "int64", "float64", "uuid"]
 SIZED_TYPES = ["string", "bytes", "records"]

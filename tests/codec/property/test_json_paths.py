@@ -10,8 +10,8 @@ from kafkaproto import Struct
 from kafkaproto.backends.compiler.json_functions import json_converter
 from kafkaproto.jsonform import JsonForm
 from kafkaproto.protocol.error_codes import ErrorCode
-from tests.support.codec.random_messages import PAIRS, ROUNDS, random_message
-from tests.support.seeding import SEED
+from tests.support.codec.random_messages import PAIRS, random_message
+from tests.support.seeding import ROUNDS, SEED
 
 from .all_paths import get_codec, is_identical
 

@@ -7,9 +7,9 @@ from kafkaproto.records import BatchError, decode_batch, iter_batches
 from kafkaproto.records.batch import MAGIC_AT
 from kafkaproto.records.compression_support import describe_unsupported_compression
 from tests.support.codec.compression_samples import BATCHES, draw_framing, wrap
-from tests.support.codec.random_messages import BUNDLED, ROUNDS, random_damage
+from tests.support.codec.random_messages import BUNDLED, random_damage
 from tests.support.codec.record_samples import RECORDS_AT
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 
 def is_readable(data):

@@ -7,8 +7,8 @@ import pytest
 from kafkaproto.records.errors import LogError
 from kafkaproto.records.producer_files import read_producer_snapshot, read_transaction_index
 from tests.support.codec.producer_samples import build_aborted_transaction, build_snapshot, draw_producer
-from tests.support.codec.random_messages import ROUNDS, random_damage
-from tests.support.seeding import SEED
+from tests.support.codec.random_messages import random_damage
+from tests.support.seeding import ROUNDS, SEED
 
 
 def get_field_values(struct):

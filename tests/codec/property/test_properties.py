@@ -8,8 +8,7 @@ import javaproperties
 import pytest
 
 from kafkaproto.common.properties import EscapeError, entries
-from tests.support.codec.random_messages import ROUNDS
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.debian
 

@@ -3,9 +3,9 @@
 import random
 
 from kafkaproto.records import backend
-from tests.support.codec.random_messages import ROUNDS, random_damage
+from tests.support.codec.random_messages import random_damage
 from tests.support.codec.traffic import build_batch
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 RECORDS_PER_BATCH = 2
 BATCH_COUNT = 3

@@ -14,10 +14,10 @@ from hypothesis import strategies as st
 
 import kafkaproto
 from kafkaproto import Message
-from tests.support.codec.random_messages import PAIRS, ROUNDS, random_message
+from tests.support.codec.random_messages import PAIRS, random_message
 from tests.support.recordings.corpora import canonicalize, get_unknown_tags, walk_structs
 from tests.support.releases import VERSION_COUNT_OF_4_4
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 MESSAGES_PER_VERSION = 3
 

@@ -28,9 +28,9 @@ from kafkaproto.security.jaas import parse_jaas_file
 from kafkaproto.tools.inspect.capture_text import capture_lines
 from kafkaproto.tools.inspect.dump_coordinators import CoordinatorDecoder
 from tests.codec.user_files.pastes import PASTES
-from tests.support.codec.random_messages import BUNDLED, ROUNDS, random_damage, random_message
+from tests.support.codec.random_messages import BUNDLED, random_damage, random_message
 from tests.support.kraft.metadata_directories import write_cluster_directory
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 from tests.support.user_files.samples import DATA, ENCODINGS, PROVIDERS, save
 
 pytestmark = pytest.mark.debian

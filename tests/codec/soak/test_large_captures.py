@@ -1,9 +1,8 @@
 """Tests that ``kafkaproto explain`` streams a piped capture that is twice as large as its address space.
 
-The slow shapes of traffic run only if the environment variable KAFKAPROTO_ROUNDS is above 1.
+The slow shapes of traffic run only in ``make soak``.
 """
 
-import os
 import subprocess
 import sys
 from typing import NamedTuple
@@ -19,8 +18,8 @@ from tests.support.codec.traffic import (
     build_produce_exchange,
     write_capture,
 )
+from tests.support.seeding import IS_SOAK
 
-IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
 ADDRESS_SPACE_BYTES = 300 * 10**6
 CAPTURE_BYTES = 2 * ADDRESS_SPACE_BYTES
 EXPLAIN_WITH_MEMORY_LIMIT = f"""
@@ -60,7 +59,7 @@ SHAPES = {
         [drop_response(build_heartbeat_exchange()), build_fetch_exchange(build_batch(records=500))], connection_count=2
     ),
 }
-if IS_LONG_RUN:
+if IS_SOAK:
     SHAPES |= {
         "mixed": lambda: Traffic(build_mixed_exchanges()),
         "many connections": lambda: Traffic([build_fetch_exchange(build_batch(records=30))], connection_count=10**6),

@@ -1,19 +1,18 @@
 """Tests that ``kafkaproto explain`` needs bounded memory for a message with very many elements.
 
-If the environment variable KAFKAPROTO_ROUNDS is above 1, every shape of message runs with a million elements, which
+In ``make soak``, every shape of message runs with a million elements, which
 takes up to three minutes each.
 """
 
-import os
 import sys
 
 import pytest
 
 from tests.support.codec.explain_process import FULL_COUNT, MEMORY_LIMIT_MB, measure_explain
 from tests.support.codec.large_messages import SHAPES
+from tests.support.seeding import IS_SOAK
 
-IS_LONG_RUN = int(os.environ.get("KAFKAPROTO_ROUNDS", "1")) > 1
-if IS_LONG_RUN:
+if IS_SOAK:
     TESTED_SHAPES = list(SHAPES)
     OUTPUT_FORMATS = ["text", "json"]
     ELEMENT_COUNT = FULL_COUNT

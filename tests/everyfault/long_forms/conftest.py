@@ -2,15 +2,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from scripts.long_forms.parts import RESULTS_VARIABLE
 from scripts.long_forms.table import FORMS
 from tests.everyfault.long_forms import recording, results
-
-
-@pytest.fixture(autouse=True)
-def _leave_long_form(monkeypatch):
-    """Keep the tests from resuming each other when a long form, such as lowest-test, runs them."""
-    monkeypatch.delenv(RESULTS_VARIABLE, raising=False)
 
 
 @pytest.fixture

@@ -12,9 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from scripts.long_forms.checkout import Checkout
-from scripts.long_forms.form import INTERRUPTED, list_generated_files
-from scripts.long_forms.parts import measure_once
-from scripts.long_forms.table import FORMS
+from scripts.long_forms.parts import INTERRUPTED, measure_once
 from tests.everyfault.long_forms.applications import Library
 from tests.everyfault.long_forms.results import Trial, replace_trials
 from tests.everyfault.long_forms.risks import list_failing_risks
@@ -22,7 +20,7 @@ from tests.everyfault.long_forms.runs import Run, format_case
 from tests.support.paths import ROOT
 from tests.support.releases import NEWEST
 
-CHECKOUT = Checkout(ROOT, list_generated_files(FORMS))
+CHECKOUT = Checkout(ROOT)
 
 
 class Recorder:

@@ -1,7 +1,6 @@
-"""The verdicts on simulated services whose losses are known. ``make long NAME=fates-test`` is the long form."""
+"""The verdicts on simulated services whose losses are known."""
 
 import json
-import os
 from collections import Counter
 from random import Random
 from typing import NamedTuple
@@ -16,8 +15,9 @@ from everyfault.report.results import Report
 from mockcontroller.node.plan import Plan
 from tests.everyfault.property.applications import INPUT_COUNT, Application, find_original
 from tests.everyfault.property.runner import API_ADDRESS, SimulatedRunner
+from tests.support.seeding import IS_SOAK
 
-TRIAL_COUNT = 250 * int(os.environ.get("KAFKAPROTO_ROUNDS") or 1)
+TRIAL_COUNT = 10_000 if IS_SOAK else 250
 PLAN = Plan.of({"real_brokers": 1, "proxy_brokers": True})
 SITUATIONS = ("resume", "expired-offset", "gaps", "bad-record", "no-offset", "handover", "takeover")
 LOSS_RISKS = {RiskCode.NO_OUTPUT, RiskCode.UNCHECKED_DEAD_LETTER, RiskCode.UNCONFIRMED_LOSS, RiskCode.LATEST}

@@ -1,7 +1,7 @@
 """The requests that are excluded from the comparison at broker listeners, with their reasons.
 
 Random runs skip them.
-``make long NAME=differential`` sends each example that has an effect on its own, and checks that effect.
+``make soak AREA=interop`` sends each example that has an effect on its own, and checks that effect.
 """
 
 from __future__ import annotations

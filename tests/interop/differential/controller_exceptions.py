@@ -1,7 +1,7 @@
 """The exceptions to the comparison of controllers. Every run exercises each entry, so none can become obsolete.
 
 `AVOIDED` requests are skipped, each for the reason that its entry gives.
-`make long NAME=differential` sends each example that has an effect on its own, and checks that effect.
+`make soak AREA=interop` sends each example that has an effect on its own, and checks that effect.
 `ALLOWED_DIFFERENCES` are sent, and may differ only as described.
 
 Some requests are never generated:

@@ -12,15 +12,15 @@ from tests.interop.differential import broker_exceptions, controller_exceptions
 from tests.interop.differential.broker_pair import BrokerPair, running_broker_pair
 from tests.interop.differential.exceptions import AvoidedRequest, Effect
 from tests.interop.differential.pair import Pair, Scenario, Tally, running_pair
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.differential.responses import CLOSED, get_error_code
 from tests.support.differential.steps import NO_DIRECTORY
 from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST, NEWEST_RELEASE
+from tests.support.seeding import ROUNDS
 
 pytestmark = [
     pytest.mark.usefixtures("silent_mock_log"),
-    pytest.mark.skipif(ROUNDS == 1, reason="the requests that are avoided are sent by make long NAME=differential"),
+    pytest.mark.skipif(ROUNDS == 1, reason="the requests that are avoided are sent by make soak AREA=interop"),
 ]
 
 

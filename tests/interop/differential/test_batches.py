@@ -17,10 +17,9 @@ from tests.interop.differential.batch_differences import KNOWN_DIFFERENCES
 from tests.interop.differential.batches import BASE_OFFSET, CODECS, draw_cases, draw_records, format_records
 from tests.interop.differential.java_comparison import REJECTED, REJECTED_BY_BOTH, SAME, compare
 from tests.support.codec import compression_samples
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.real_kafka.java_programs import run_java
 from tests.support.releases import NEWEST
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 PROGRAM = "Batches.java"
 DRAWS_PER_ROUND = 15

@@ -15,9 +15,8 @@ from tests.interop.differential.broker_steps import draw_broker_step
 from tests.interop.differential.config_steps import build_root_logger_change
 from tests.interop.differential.controller_exceptions import NAMED_FEATURE
 from tests.interop.differential.pair import Tally
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.releases import NEWEST, NEWEST_RELEASE
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.usefixtures("silent_mock_log")
 

@@ -12,8 +12,7 @@ import pytest
 
 from tests.interop.differential.command_lines import CREDENTIALS, DIRECTORY_ID, draw_command_lines
 from tests.interop.differential.tool_side import running_sides
-from tests.support.codec.random_messages import ROUNDS
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 RANDOM_LINE_COUNT = 70 * ROUNDS
 TIMEOUT_S = 300 + RANDOM_LINE_COUNT

@@ -13,11 +13,10 @@ from tests.interop.differential.broker_side import BrokerSide
 from tests.interop.differential.data_plane_phases import build_follower_probe, build_replicated_topics, list_phases
 from tests.interop.differential.data_plane_steps import APIS, BrokerView, draw_steps
 from tests.interop.three_brokers import mock_brokers, real_brokers
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.differential.steps import build_topic_deletion, fixed_step
 from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 ROLES = ("leader", "follower", "non-replica")
 RECIPIENTS = ("leader", "leader", "leader", "follower", "non-replica")

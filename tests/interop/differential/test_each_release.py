@@ -1,7 +1,7 @@
 """Sends the same seeded feature, quorum and config requests to a real controller and a mock of each release.
 
 `pair.compare` fails if the two responses differ. `release_exceptions.py` lists what is left out for older releases.
-``make long NAME=differential`` runs all releases, and CI the two oldest.
+``make soak AREA=interop`` runs all releases, and ``make test-extended`` the two oldest.
 """
 
 from __future__ import annotations
@@ -22,7 +22,6 @@ from tests.interop.differential.controller_exceptions import ALLOWED_DIFFERENCES
 from tests.interop.differential.controller_steps import WEIGHTS, draw_step
 from tests.interop.differential.pair import Scenario, Tally, running_pair
 from tests.interop.differential.release_exceptions import RELEASE_DIFFERENCES, is_skipped
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.differential.steps import (
     build_broker_registration,
     build_feature_update,
@@ -30,7 +29,7 @@ from tests.support.differential.steps import (
     build_topic_creation,
     fixed_step,
 )
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.usefixtures("silent_mock_log")
 

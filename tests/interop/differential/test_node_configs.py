@@ -1,7 +1,7 @@
 """Compares our rules for a node's configs with each release's own classes, on whole configs with random edits.
 
 A config is "newly rejected" if a release rejects it and an older release accepts it, so that it would break an upgrade.
-``make long NAME=differential`` draws 5,000 configs, and prints what our rules miss.
+``make soak AREA=interop`` draws 5,000 configs, and prints what our rules miss.
 """
 
 import random
@@ -16,8 +16,7 @@ from kafkaproto.protocol.releases import REGISTERING_RELEASES, RELEASES, get_mea
 from kafkaupgrade.inspection.input_validator import InputValidator
 from tests.interop.differential.node_configs.mutations import mutate
 from tests.interop.differential.node_configs.shapes import draw_config
-from tests.support.codec.random_messages import ROUNDS
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.usefixtures("seed")
 

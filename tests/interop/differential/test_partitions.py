@@ -14,9 +14,8 @@ from mockcontroller.testing.plugin import GetKafkaTools
 from tests.interop.differential.pair import Scenario, Tally, running_pair
 from tests.interop.differential.partition_histories import History
 from tests.interop.differential.simulated_cluster import SESSION_MS
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.releases import NEWEST_RELEASE
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 ACTIONS_PER_HISTORY = 60
 SCENARIOS = (Scenario(metadata_version=NEWEST_RELEASE),)
@@ -30,7 +29,7 @@ LONG_RUN_SCENARIOS = (
     Scenario(metadata_version="4.0", release="4.0.2"),
     Scenario(metadata_version="4.2", release="4.2.1"),
 )
-"""Every second round of `make long NAME=differential` uses these instead."""
+"""Every second round of `make soak AREA=interop` uses these instead."""
 
 
 def _assert_history_matches(scenario: Scenario, seed: int, directory: Path, tally: Tally) -> None:

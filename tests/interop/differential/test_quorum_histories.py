@@ -19,6 +19,7 @@ from tests.interop.differential.quorum_histories.driver import Outcome
 from tests.interop.differential.quorum_histories.fixed_histories import FIXED_HISTORIES
 from tests.interop.differential.quorum_histories.omissions import is_omitted
 from tests.interop.differential.quorum_histories.races import Moment, find_race
+from tests.interop.differential.quorum_histories.random_histories import build_random_history
 from tests.interop.differential.quorum_histories.recording import History, record
 from tests.interop.differential.quorum_histories.replay import replay
 from tests.interop.differential.quorum_histories.state import RESPONDS, Leadership, NodeState, State
@@ -35,6 +36,16 @@ def test_mock_has_the_results_of_kafka(history):
     assert load_transcript(DIRECTORY / f"{history.name}.json") == transcript
 
     report = replay(transcript)
+
+    print(report)
+    assert not report.differences, str(report)
+
+
+@pytest.mark.soak_only
+@pytest.mark.usefixtures("silent_mock_log")
+@pytest.mark.parametrize("number", range(30))
+def test_mock_has_the_results_of_kafka_in_a_random_history(number, seed):
+    report = replay(record(build_random_history(seed, number), DIRECTORY))
 
     print(report)
     assert not report.differences, str(report)

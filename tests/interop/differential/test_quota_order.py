@@ -9,11 +9,10 @@ from kafkaproto.protocol.releases import RELEASES, release_facts
 from mockcontroller import running
 from tests.interop.differential.broker_pair import BrokerPair
 from tests.interop.differential.pair import Scenario, Tally
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.differential.steps import NODE_ID, fixed_step
 from tests.support.mocks.requests import build_request
 from tests.support.real_kafka.nodes import CLUSTER_ID, RealCombined
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.usefixtures("silent_mock_log")
 

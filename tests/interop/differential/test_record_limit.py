@@ -1,6 +1,6 @@
 """Sends the requests of `record_limit_cases` to real Kafka and to the mock, which must give the same errors.
 
-``make long NAME=differential`` runs all releases, and CI the oldest and the newest.
+``make soak AREA=interop`` runs all releases, and ``make test-extended`` the oldest and the newest.
 """
 
 from contextlib import closing
@@ -10,11 +10,11 @@ import pytest
 from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.releases import RELEASES, release_facts
 from tests.interop.differential.pair import Scenario, Tally, running_pair
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.differential.record_limit_cases import CASES, register_brokers
 from tests.support.differential.side import Side
 from tests.support.real_kafka.nodes import RealBroker
 from tests.support.releases import NEWEST, NEWEST_RELEASE
+from tests.support.seeding import ROUNDS
 
 pytestmark = [pytest.mark.usefixtures("silent_mock_log"), pytest.mark.timeout(300)]
 

@@ -1,7 +1,7 @@
 """Sends the same seeded requests to a real 4.4.0 controller and a mock of unpatched Kafka 4.4.
 
 `pair.compare` fails if the two responses differ. A normal run sends a few hundred requests.
-`make long NAME=differential` sends thousands, from more initial states.
+`make soak AREA=interop` sends thousands, from more initial states.
 
 This covers F1, D11 and U1 in docs/dev/requirements.md.
 """
@@ -20,10 +20,9 @@ from tests.interop.differential.config_steps import build_root_logger_change
 from tests.interop.differential.controller_exceptions import ALLOWED_DIFFERENCES, AVOIDED
 from tests.interop.differential.controller_steps import WEIGHTS, draw_step
 from tests.interop.differential.pair import Pair, Scenario, Tally, running_pair
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.differential.steps import build_broker_registration, build_heartbeat
 from tests.support.releases import NEWEST, NEWEST_RELEASE
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 pytestmark = pytest.mark.usefixtures("silent_mock_log")
 

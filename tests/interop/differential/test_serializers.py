@@ -1,7 +1,7 @@
 """The codec and Kafka 4.4.0's own serializers agree on random and damaged messages, frames and JSON.
 
 Apart from the known differences, both must have the same verdict, value, trailing bytes, encoded bytes and JSON form.
-A normal run tries one message per schema version. `make long NAME=differential` tries more.
+A normal run tries one message per schema version. `make soak AREA=interop` tries more.
 
 `compare` fails on any other difference. It returns the number of cases by subject and outcome, with which the tests
 check that the comparison was not vacuous. This covers K1, K3 and K5 in docs/dev/requirements.md.
@@ -20,9 +20,8 @@ from tests.interop.differential.serializer_differences import KNOWN_DIFFERENCES,
 from tests.interop.differential.serializer_inputs import draw_cases, draw_release_cases, generate_limit_cases
 from tests.interop.differential.serializers import build_class_list_case
 from tests.support.codec.random_messages import PAIRS as SCHEMA_VERSIONS
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.releases import NEWEST
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 SCHEMA_VERSION_COUNT = 744
 """The number of valid versions, summed over the message definitions of Kafka 4.4.0."""
@@ -59,7 +58,7 @@ def test_codec_matches_kafka_on_random_and_damaged_messages(kafka_tools: GetKafk
     _assert_damage_has_both_outcomes(tally)
 
 
-@pytest.mark.skipif(ROUNDS == 1, reason="make long NAME=differential compares the older releases")
+@pytest.mark.skipif(ROUNDS == 1, reason="make soak AREA=interop compares the older releases")
 @pytest.mark.parametrize("release", ["4.0.2", "4.1.2", "4.2.1", "4.3.1"])
 def test_codec_matches_each_older_release_on_requests_and_responses(kafka_tools: GetKafkaTools, release: str) -> None:
     """One set of definitions serves all releases, because a stable API version never changes."""

@@ -8,10 +8,10 @@ import pytest
 
 from mockcontroller.testing.plugin import GetKafkaTools
 from tests.support.clients.installation import DRIVERS_DIRECTORY
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.docs.console import Session
 from tests.support.docs.pages import Reader
 from tests.support.paths import ROOT
+from tests.support.seeding import ROUNDS
 
 PAGE = (ROOT / "docs/dev/upstream-defects.md").read_text("utf-8")
 PROGRAM = DRIVERS_DIRECTORY / "KafkaDefects.java"
@@ -19,7 +19,7 @@ DOCUMENTED_RELEASE = "4.4.0"
 # A row has its case in the first cell, and the output in the third.
 OUTPUTS = dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| `([^`]+)` \|", PAGE, re.MULTILINE))
 SHORT_FORM_CASES = ["offline-directory"]
-"""Each case starts its own nodes, so only the long form runs them all."""
+"""Each case starts its own nodes, so only ``make soak`` runs them all."""
 
 
 def test_program_has_exactly_the_cases_of_the_page() -> None:

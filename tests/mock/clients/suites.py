@@ -1,10 +1,9 @@
 """Runs client libraries' own integration suites with --real-brokers, through its proxy, and on real Kafka.
 
-``make long NAME=suites-test`` fails if a test passes on real Kafka, but not in both other setups.
+``make soak AREA=mock`` fails if a test passes on real Kafka, but not in both other setups.
 The suites are downloaded into build/suites, which also gets their logs.
 """
 
-import argparse
 import json
 import subprocess
 import sys
@@ -132,6 +131,7 @@ def run_with_retries(suite, start_cluster, label):
 
 def compare_setups(name):
     """Install a suite, run it in each setup, and return the problems as lines of text."""
+    BUILD_DIR.mkdir(parents=True, exist_ok=True)
     suite = SUITES[name]()
     suite.install()
     problems = []
@@ -143,21 +143,3 @@ def compare_setups(name):
     if not passing_on_kafka:
         problems.append(f"{name}: nothing passes on real Kafka; see {BUILD_DIR}")
     return problems
-
-
-def main():
-    """Run the selected suites, and exit with an error if there are problems."""
-    parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("--only", choices=SUITES)
-    only = parser.parse_args().only
-    BUILD_DIR.mkdir(parents=True, exist_ok=True)
-    problems = []
-    names = [only] if only else list(SUITES)
-    for name in names:
-        problems += compare_setups(name)
-    if problems:
-        sys.exit("\n".join(problems))
-
-
-if __name__ == "__main__":
-    main()

@@ -1,7 +1,7 @@
 """Tests random histories of elections, outages of nodes, voter changes, and held or failed commits (S4, U1, U3).
 
 The invariants are checked after every step of any task. A model tracks live nodes and acknowledged writes.
-`make test` runs a few short histories, and `make long NAME=histories` many more.
+`make test` runs a few short histories, and `make soak AREA=mock` many more.
 
 Requirement ids, such as S4, are defined in docs/dev/requirements.md.
 """
@@ -24,9 +24,10 @@ from mockcontroller.state.committer import HeldCommitter
 from mockcontroller.state.node import NodeState
 from mockcontroller.state.raft import NO_LEADER
 from tests.mock.controller.quorums import Quorum, add_voter, list_voter_ids, remove_voter, running_quorum
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.mocks.controller_harness import Peer, build_controller_registration
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
+
+pytestmark = pytest.mark.soak
 
 HISTORIES = 3
 """The number of histories for each shape in a short run."""

@@ -12,7 +12,7 @@ from kafkaproto.kraft.metadata.acls import Acl
 from mockcontroller.security import Requester, StandardAuthorizer
 from tests.support.codec.random_acls import Question, random_acl, random_question, replay_acls
 
-pytestmark = [pytest.mark.pure, pytest.mark.sanitized]
+pytestmark = [pytest.mark.pure, pytest.mark.sanitized, pytest.mark.soak]
 
 
 SUPER_USERS = frozenset({"User:b", "Group:a"})

@@ -1,6 +1,6 @@
 """In random histories of brokers and partitions, every partition stays consistent (N2 in docs/dev/requirements.md).
 
-`make test` runs a few histories, and `make long NAME=histories` many more.
+`make test` runs a few histories, and `make soak AREA=mock` many more.
 """
 
 from __future__ import annotations
@@ -10,12 +10,13 @@ import random
 import pytest
 
 from tests.mock.handlers.history_steps import BROKERS, NO_LEADER, list_directories, send_heartbeats, take_step
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.mocks.broker_requests import CLUSTER_OPTIONS
 from tests.support.mocks.controller_harness import running_controller
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
 
 from .partitions import Cluster
+
+pytestmark = pytest.mark.soak
 
 HISTORIES = 4
 STEPS = 150

@@ -1,7 +1,7 @@
 """Tests random node actions from several threads, beside clients and faults.
 
 No action may hang or fail unexpectedly, and no acknowledged write may be lost. The seed decides each thread's actions,
-and the system their interleaving. `make test` runs a few histories, and `make long NAME=histories` 200.
+and the system their interleaving. `make test` runs a few histories, and `make soak AREA=mock` 200.
 """
 
 import contextlib
@@ -18,11 +18,12 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.sets import SchemaSet
 from mockcontroller import running_cluster
 from mockcontroller.node.cluster import ClusterStateError
-from tests.support.codec.random_messages import ROUNDS
 from tests.support.mocks.control_port import control_port
 from tests.support.mocks.layouts import separate_roles
 from tests.support.mocks.requests import build_request
-from tests.support.seeding import SEED
+from tests.support.seeding import ROUNDS, SEED
+
+pytestmark = pytest.mark.soak
 
 HISTORIES = 5
 """The number of histories for each interface in a short run."""

@@ -1,1 +1,1 @@
-"""Soak tests. Their long forms are make targets, and their short forms run with pytest."""
+"""Tests that run the mock for many rounds, on failing disks, or beside real nodes."""

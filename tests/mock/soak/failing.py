@@ -1,4 +1,4 @@
-"""``python -m tests.mock.soak.failing [--rounds N] [--seed N]``: runs a mock on a failing or full disk.
+"""Runs a mock on a failing or full disk.
 
 A client registers and unregisters controllers, and each registration is identified by its port. Any file change may
 fail, and a write may be partial. The mock must keep responding. After a restart or a kill it must have every
@@ -10,7 +10,6 @@ from __future__ import annotations
 import errno
 import os
 import random
-import sys
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -19,7 +18,6 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import MockController, MockOptions, running
 from tests.mock.soak.crash_workload import read_ports
 from tests.mock.soak.disk import Disk
-from tests.mock.soak.rounds import run_rounds
 from tests.support.mocks.blocking_client import Client
 from tests.support.mocks.expected_ports import ExpectedPort, copy_expected, make_random_change, verify_ports
 
@@ -109,7 +107,3 @@ def run_disk_failures(directory: Path, seed: int) -> int:
         _restart_and_verify(copy_root, expected_in_copy)
     _restart_and_verify(disk.root, expected)
     return disk.failures
-
-
-if __name__ == "__main__":
-    sys.exit(run_rounds(run_disk_failures, name="failing", doc=__doc__, counted="failures"))

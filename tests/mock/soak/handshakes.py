@@ -1,4 +1,4 @@
-"""``python -m tests.mock.soak.handshakes [--count N] [--seed N]``: tests stalled, truncated and invalid TLS handshakes.
+"""Tests stalled, truncated and invalid TLS handshakes.
 
 While many such clients are connected, valid clients keep authenticating over TLS, and one long-lived client keeps
 sending requests. No valid client may fail or wait long (L2 in docs/dev/requirements.md).
@@ -6,10 +6,8 @@ sending requests. No valid client may fail or wait long (L2 in docs/dev/requirem
 
 from __future__ import annotations
 
-import argparse
 import random
 import statistics
-import sys
 from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -136,18 +134,3 @@ def run_handshakes(count: int, seed: int) -> Tally:
         assert result.returncode == 0
         assert result.stderr == ""
     return clients.tally
-
-
-def main() -> int:
-    """Print the seed, then the figures."""
-    parser = argparse.ArgumentParser(prog="python -m tests.mock.soak.handshakes", description=__doc__)
-    parser.add_argument("--count", type=int, default=10_000, metavar="N", help="bad clients; default: %(default)s")
-    parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="default: random")
-    options = parser.parse_args()
-    print(f"seed {options.seed}", flush=True)
-    print(run_handshakes(options.count, options.seed))
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

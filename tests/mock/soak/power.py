@@ -1,4 +1,4 @@
-"""``python -m tests.mock.soak.power [--rounds N] [--seed N]``: cuts the power before every file change of a mock.
+"""Cuts the power before every file change of a mock.
 
 The disk may lose anything that was not synced: directory entries, and the tail or any page of a file. A mock then
 starts on each such state, and must have every acknowledged change and nothing that was not requested.
@@ -7,7 +7,6 @@ starts on each such state, and must have every acknowledged change and nothing t
 from __future__ import annotations
 
 import random
-import sys
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -16,7 +15,6 @@ from typing import Any
 from kafkaproto.records.segment import PAGE
 from tests.mock.soak.crash_workload import check_every_crash_point
 from tests.mock.soak.disk import RecordingDisk
-from tests.mock.soak.rounds import run_rounds
 from tests.support.mocks.expected_ports import ExpectedPort
 
 
@@ -127,7 +125,3 @@ class VolatileDisk(RecordingDisk):
 def run_power_cuts(directory: Path, seed: int) -> int:
     """Check a power cut before each file change, and return the number of cuts."""
     return check_every_crash_point(directory, seed, partial(VolatileDisk, rng=random.Random(seed)))
-
-
-if __name__ == "__main__":
-    sys.exit(run_rounds(run_power_cuts, name="power", doc=__doc__, counted="power cuts"))

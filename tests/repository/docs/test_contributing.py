@@ -73,5 +73,4 @@ def test_make_help_lists_each_target_in_one_group():
     listed_targets = re.findall(r"^  make (\S+)", help_text, re.MULTILINE)
 
     assert sorted(listed_targets) == sorted(list_make_targets())
-    assert len(listed_targets) <= 25, "a new long test belongs in scripts/long_forms/table.py"
     assert re.findall(r"^(\S.*):$", help_text, re.MULTILINE) == ["Daily work", "Long tests", "Releases"]

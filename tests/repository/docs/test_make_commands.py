@@ -1,12 +1,10 @@
-"""The `make` commands that pages, docstrings and workflows name exist, with their long forms and parameters."""
+"""The `make` commands that pages, docstrings and workflows name exist, with their long forms."""
 
 import re
 import shlex
 
 import pytest
 
-from scripts.long_forms.errors import UsageError
-from scripts.long_forms.selection import select_jobs
 from scripts.long_forms.table import FORMS
 from tests.support.paths import ROOT
 
@@ -24,10 +22,9 @@ def find_problems(text):
         if target not in _TARGETS:
             problems.append(f"no target is named {target}")
         elif target == "long" and arguments:
-            try:
-                select_jobs(FORMS, shlex.split(arguments), environment={})
-            except UsageError as error:
-                problems.append(str(error))
+            variables = dict(word.split("=", 1) for word in shlex.split(arguments))
+            if variables.keys() - {"NAME", "ENTRIES"} or variables["NAME"] not in [form.name for form in FORMS]:
+                problems.append(f"make long does not take {arguments}")
     return problems
 
 
@@ -42,6 +39,8 @@ def test_named_commands_exist(patterns):
     assert not texts or any(map(_COMMAND.search, texts.values()))
 
 
-@pytest.mark.parametrize("arguments", ["plan-test", "long NAME=plans", "long AREA=plans", "long NAME=fuzz KILLS=1"])
-def test_unknown_target_form_area_or_parameter_is_found(arguments):
+@pytest.mark.parametrize(
+    "arguments", ["plan-test", "long NAME=plans", "long AREA=plans", "long NAME=relay-test KILLS=1"]
+)
+def test_unknown_target_form_or_variable_is_found(arguments):
     assert len(find_problems(f"Run `make {arguments}` first.")) == 1

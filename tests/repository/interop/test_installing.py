@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import subprocess
 import sys
 import venv
@@ -56,7 +57,7 @@ def environment(tmp_path: Path) -> dict[str, str]:
 
 @pytest.mark.parametrize(
     "command",
-    [pytest.param(DOCUMENTED_INSTALL, marks=pytest.mark.core), PURE_SDIST_INSTALL, SERVE_INSTALL],
+    [DOCUMENTED_INSTALL, PURE_SDIST_INSTALL, SERVE_INSTALL],
     ids=["documented", "sdist without C", "packages of make serve"],
 )
 def test_examples_run_in_a_fresh_installation(command: str, environment: dict[str, str], tmp_path: Path) -> None:
@@ -70,22 +71,30 @@ def test_examples_run_in_a_fresh_installation(command: str, environment: dict[st
 
 
 RUN_MOCK = "mock-controller --listen 127.0.0.1:0 --end-with-stdin </dev/null | grep ready"
+BUILD_WHEEL = f'{sys.executable} -m hatchling build --target wheel --directory "$OUTSIDE"'
 README_FILES = find_files((ROOT / "README.md").read_text("utf-8"))
 DEMO = find_files((ROOT / "docs/start/kafka-upgrade.md").read_text("utf-8"))["demo.sh"]
 INSTALL_AND_RUN_DEMO = {
     "README": "pip install pipx\n" + README_FILES["installation.sh"] + DEMO,
-    "wheel": 'pip install "$(make -s wheel)"\ncd "$OUTSIDE"\nkafka-upgrade demo\n',
+    "wheel": f'{BUILD_WHEEL}\ncd "$OUTSIDE"\npip install ./*.whl\nkafka-upgrade demo\n',
     "git URL": f'cd "$OUTSIDE"\npip install "kafkaproto @ git+file://localhost{ROOT}"\nkafka-upgrade demo\n',
 }
 """The last two install no extra. git installs the last commit."""
 
 
-@pytest.mark.parametrize("source", INSTALL_AND_RUN_DEMO)
-def test_demo_and_mock_run_in_a_fresh_installation(source: str, environment: dict[str, str], tmp_path: Path) -> None:
+@pytest.mark.parametrize("source", ["README", pytest.param("wheel", marks=pytest.mark.core), "git URL"])
+def test_demo_mock_and_operator_example_run_in_a_fresh_installation(
+    source: str, environment: dict[str, str], tmp_path: Path
+) -> None:
     pipx = {"PIPX_HOME": tmp_path / "pipx", "PIPX_BIN_DIR": tmp_path / "environment/bin", "PIPX_MAN_DIR": tmp_path}
     environment |= {name: str(path) for name, path in pipx.items()} | {"OUTSIDE": str(tmp_path)}
 
     assert_script_succeeds(INSTALL_AND_RUN_DEMO[source] + RUN_MOCK, environment, cwd=ROOT)
+
+    # pipx installs only the commands, and not the pytest plugin.
+    if source != "README":
+        shutil.copytree(ROOT / "examples", tmp_path / "examples")
+        assert_script_succeeds("pip install pytest\npytest -q examples", environment, cwd=tmp_path)
 
 
 def test_installation_of_the_delivery_guide_has_the_command_and_the_client(environment, tmp_path):

@@ -9,7 +9,9 @@ have the same configs, so it would change nothing.
 from __future__ import annotations
 
 import json
+import subprocess
 import sys
+from xml.etree import ElementTree
 
 import pytest
 
@@ -18,6 +20,7 @@ from tests.repository.next_release_import import BIN, SourceCopy, import_next_re
 from tests.support.mocks.controller_process import MockProcess
 from tests.support.next_release import NEXT, NEXT_FEATURE, NEXT_LEVEL
 from tests.support.releases import NEWEST, NEWEST_RELEASE, NEXT_RELEASE
+from tests.support.seeding import build_ordinary_environment
 
 UNREGISTER_AT_NEWEST_MOCK = """
 import json
@@ -42,6 +45,19 @@ def source(kafka_tools, tmp_path_factory) -> SourceCopy:
     """The source tree after the import and ``make generate``."""
     kafka_tools(NEWEST)
     return import_next_release(tmp_path_factory.mktemp("next-release"))
+
+
+@pytest.mark.soak_only
+def test_only_the_few_quick_tests_fail_that_ask_for_new_measurements(source, tmp_path):
+    report = tmp_path / "report.xml"
+    options = ["-q", "--tb=short", "-m", "not extended", "-n", "auto", "--dist=loadfile", f"--junitxml={report}"]
+    environment = build_ordinary_environment() | source.env | {"PYTHONSAFEPATH": ""}
+
+    result = subprocess.run([sys.executable, "-m", "pytest", *options], cwd=source.root, env=environment, check=False)
+
+    (suite,) = ElementTree.parse(report).iter("testsuite")
+    assert result.returncode in (pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED)
+    assert int(suite.get("failures")) + int(suite.get("errors")) <= 15
 
 
 def test_import_replaces_the_bundled_definitions_and_config_facts(source):

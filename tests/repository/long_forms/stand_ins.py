@@ -7,26 +7,22 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from scripts.drift import ROOT
-from scripts.long_forms.command_line import main
-from scripts.long_forms.form import Form
 from scripts.long_forms.needs import require_program
-from scripts.long_forms.state import State
+from scripts.long_forms.runner import main
+from scripts.long_forms.table import Form
 
 PROGRAM = """
-import os, signal, subprocess, sys
+import signal, sys
 from pathlib import Path
 
 from scripts.long_forms.parts import run_part
 
-name, seed, *words = sys.argv[1:]
-
 def call(name):
     with open("build/calls", "a") as calls:
-        print(name, seed, file=calls)
+        print(name, file=calls)
     if name == "blocking" and Path("build/block").exists():
-        node = subprocess.Popen([sys.executable, "-c", "import signal; signal.pause()"], start_new_session=True)
         try:
-            print("blocked", os.getpid(), node.pid, flush=True)
+            print("blocked", flush=True)
             signal.pause()
         finally:
             Path("build/cleaned").touch()
@@ -34,31 +30,15 @@ def call(name):
         Path("new.py").touch()
     return ["a wrong verdict"] if name == "failing" else []
 
-print("words", words, "CI", os.environ["CI"], flush=True)
-call(name)
-if name == "divided":
-    sys.exit(", ".join(problem for part in words for problem in run_part(part, call, part)) or 0)
-if name == "writing":
-    Path(words[0]).write_text(seed)
-sys.exit(3 if name == "failing" else 0)
+# A shell's background job ignores SIGINT.
+signal.signal(signal.SIGINT, signal.default_int_handler)
+sys.exit(", ".join(problem for part in sys.argv[1:] for problem in run_part(part, call, part)) or 0)
 """
-
-
-def define_form(name, area, **options):
-    command = f"python program.py {name} {{KAFKAPROTO_SEED}} {{CASES}}"
-    return Form(name=name, area=area, summary="a stand-in", command=command, **options)
-
+"""Its arguments are the names of its parts."""
 
 TABLE = (
-    define_form("failing", "mixed"),
-    define_form("lacking", "mixed", needs=(require_program("no-such-program"),)),
-    define_form("passing", "mixed"),
-    define_form("first", "slow"),
-    define_form("blocking", "slow"),
-    define_form("last", "slow"),
-    define_form("divided", "parts"),
-    Form(name="by-file", area="files", summary="a stand-in", command="python -m scripts.long_forms.pytest_parts suite"),
-    define_form("writing", "pages", page="page.md"),
+    Form(name="divided", summary="a stand-in", module="program"),
+    Form(name="lacking", summary="a stand-in", module="program", needs=(require_program("no-such-program"),)),
 )
 
 
@@ -67,18 +47,11 @@ class Project:
 
     def __init__(self, root):
         self.root = root
-        self.state = State(root / "build/long")
         (root / "build").mkdir()
+        (root / "build/calls").touch()
         (root / ".gitignore").write_text("/build/\n__pycache__/\n")
-        (root / "page.md").write_text("results\n")
         (root / "program.py").write_text(PROGRAM)
-        self.git("init")
-        self.git("add", ".")
-        self.git("-c", "user.name=Test", "-c", "user.email=test@example.com", "commit", "--message", "Begin")
-
-    def git(self, *arguments):
-        environment = {"PATH": os.environ["PATH"]}
-        return subprocess.check_output(["git", *arguments], cwd=self.root, env=environment, text=True).strip()
+        subprocess.run(["git", "init", "--quiet"], cwd=root, env={"PATH": os.environ["PATH"]}, check=True)
 
     def start(self, *arguments):
         command = [sys.executable, "-m", __name__, *arguments]
@@ -95,26 +68,26 @@ class Project:
 
     @contextmanager
     def run_until_blocked(self, *arguments):
-        """Yield the runner and the process ids of the form "blocking", which passes in later runs."""
+        """Keep the runner in the part "blocking", which passes in later runs, and then interrupt it."""
         block = self.root / "build/block"
         block.touch()
         with self.start(*arguments) as runner:
             try:
-                line = next(line for line in runner.stdout if line.startswith("blocked"))
+                next(line for line in runner.stdout if line.startswith("blocked"))
                 block.unlink()
-                yield runner, [int(pid) for pid in line.split()[1:]]
+                yield
             finally:
                 runner.terminate()
                 runner.communicate()
+        assert runner.returncode == 130
 
     def interrupt(self, *arguments):
         with self.run_until_blocked(*arguments):
             pass
 
-    def list_seeds(self, name):
-        """Return the seed of each call of a form's program."""
-        calls = map(str.split, (self.root / "build/calls").read_text().splitlines())
-        return [seed for called_name, seed in calls if called_name == name]
+    def count_calls(self, *names):
+        calls = (self.root / "build/calls").read_text().split()
+        return [calls.count(name) for name in names]
 
 
 if __name__ == "__main__":

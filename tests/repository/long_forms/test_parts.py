@@ -1,25 +1,13 @@
 """Tests that a form with parts resumes at the interrupted one."""
 
+import shutil
+
 import pytest
 
 from scripts.long_forms.parts import RESULTS_VARIABLE, measure_once, run_part
 
 PARTS = ("first", "blocking", "last")
-ARGUMENTS = ("NAME=divided", f"CASES={' '.join(PARTS)}")
-TEST_FILE = """
-import runpy, sys
-
-def test_{name}():
-    sys.argv[1:] = ["{name}", "1"]
-    try:
-        runpy.run_path("program.py")
-    except SystemExit as ending:
-        assert ending.code == 0
-"""
-
-
-def count_calls(project):
-    return [len(project.list_seeds(part)) for part in PARTS]
+ARGUMENTS = ("divided", " ".join(PARTS))
 
 
 def test_resumed_form_repeats_only_the_interrupted_part(project):
@@ -27,52 +15,19 @@ def test_resumed_form_repeats_only_the_interrupted_part(project):
 
     output = project.run(*ARGUMENTS)
 
-    assert count_calls(project) == [1, 2, 1]
+    assert project.count_calls(*PARTS) == [1, 2, 1]
     assert "first: finished before the interruption" in output
-    assert " s after resuming" in output
+    assert (project.root / "build/cleaned").exists()
 
 
 def test_part_that_failed_before_the_interruption_still_fails_the_form(project):
-    arguments = ("NAME=divided", "CASES=failing blocking")
+    arguments = ("divided", "failing blocking")
     project.interrupt(*arguments)
 
     output = project.run(*arguments, exit_code=1)
 
-    assert len(project.list_seeds("failing")) == 1
+    assert project.count_calls("failing") == [1]
     assert "a wrong verdict" in output
-
-
-def test_form_of_test_files_resumes_at_the_interrupted_file_and_keeps_a_failure(project):
-    (project.root / "suite").mkdir()
-    for number, name in enumerate(("failing", "blocking", "last")):
-        (project.root / f"suite/test_{number}.py").write_text(TEST_FILE.format(name=name))
-    project.interrupt("NAME=by-file")
-    assert (project.root / "build/cleaned").exists()
-
-    output = project.run("NAME=by-file", exit_code=1)
-
-    assert [len(project.list_seeds(name)) for name in ("failing", "blocking", "last")] == [1, 2, 1]
-    assert output.count("pytest ended with exit code") == 1
-    assert "suite/test_0.py: pytest ended with exit code 1" in output
-
-
-def test_file_that_is_skipped_at_import_is_reported_as_not_run(project):
-    (project.root / "suite").mkdir()
-    (project.root / "suite/test_0.py").write_text("import pytest\npytest.importorskip('no_such_module')\n")
-
-    assert "suite/test_0.py: no test ran" in project.run("NAME=by-file", exit_code=1)
-
-
-def test_interrupted_file_keeps_a_failure_that_does_not_recur(project):
-    intermittent_test = "import os\ndef test_intermittent():\n    assert not os.path.exists('build/block')\n"
-    (project.root / "suite").mkdir()
-    (project.root / "suite/test_0.py").write_text(intermittent_test + TEST_FILE.format(name="blocking"))
-    project.interrupt("NAME=by-file")
-
-    output = project.run("NAME=by-file", exit_code=1)
-
-    assert "2 passed" in output
-    assert "suite/test_0.py::test_intermittent: failed" in output
 
 
 def test_interrupted_part_keeps_the_problems_that_it_had_found(project, monkeypatch):
@@ -93,28 +48,44 @@ def test_changed_code_repeats_each_part(project):
     project.interrupt(*ARGUMENTS)
     (project.root / "new.py").touch()
 
-    output = project.run(*ARGUMENTS)
+    project.run(*ARGUMENTS)
 
-    assert count_calls(project) == [2, 2, 1]
-    assert "after resuming" not in output
+    assert project.count_calls(*PARTS) == [2, 2, 1]
+
+
+def test_other_entries_repeat_each_part(project):
+    project.interrupt(*ARGUMENTS)
+
+    project.run("divided", "first")
+
+    assert project.count_calls("first") == [2]
+
+
+def test_nothing_resumes_without_git(project):
+    shutil.rmtree(project.root / ".git")
+    project.interrupt(*ARGUMENTS)
+
+    project.run(*ARGUMENTS)
+
+    assert project.count_calls(*PARTS) == [2, 2, 1]
 
 
 def test_part_that_ran_on_other_code_is_repeated_after_the_code_is_restored(project):
-    arguments = ("NAME=divided", "CASES=first editing blocking")
+    arguments = ("divided", "first editing blocking")
     project.interrupt(*arguments)
     (project.root / "new.py").unlink()
 
     project.run(*arguments)
 
-    assert len(project.list_seeds("first")) == 1
-    assert len(project.list_seeds("editing")) == 2
+    assert project.count_calls("first") == [1]
+    assert project.count_calls("editing") == [2]
 
 
 def test_finished_form_repeats_each_part(project):
     project.run(*ARGUMENTS)
     project.run(*ARGUMENTS)
 
-    assert count_calls(project) == [2, 2, 2]
+    assert project.count_calls(*PARTS) == [2, 2, 2]
 
 
 @pytest.mark.parametrize("name", ["docs/reference/services.md", "docs/results/services.jsonl"])

@@ -1,51 +1,25 @@
 """Tests that each entry of the table of long forms refers to things that exist."""
 
 import re
-from pathlib import Path
 
 import pytest
 
 from scripts.drift import ROOT
 from scripts.long_forms.needs import JDK
-from scripts.long_forms.parameters import PARSERS, SEED
-from scripts.long_forms.selection import select_jobs
 from scripts.long_forms.table import FORMS
-
-MAKEFILE = (ROOT / "Makefile").read_text("utf-8")
-each_form = pytest.mark.parametrize("form", FORMS, ids=lambda form: form.name)
 
 
 def test_names_are_unique():
     assert len({form.name for form in FORMS}) == len(FORMS)
 
 
-def test_parsers_are_those_of_the_parameters():
-    assert {name for form in FORMS for name in form.parameters} == set(PARSERS)
+@pytest.mark.parametrize("form", FORMS, ids=lambda form: form.name)
+def test_form_is_a_program_whose_use_the_contributors_guide_explains(form):
+    module = ROOT / form.module.replace(".", "/")
+    source = (module / "__main__.py" if module.is_dir() else module.with_suffix(".py")).read_text("utf-8")
 
-
-@each_form
-def test_defaults_belong_to_parameters(form):
-    assert set(form.defaults) <= set(form.parameters)
-
-
-@each_form
-def test_command_names_existing_paths_modules_targets_and_options(form):
-    program, *arguments = form.build_command({**form.defaults, SEED: "1"}).arguments
-
-    if program == "make":
-        assert f"\n{arguments[0]}: " in MAKEFILE
-    elif Path(program).name == "pytest":
-        paths = [ROOT / word.removeprefix("@") for word in arguments if "/" in word]
-        assert paths
-        assert [path for path in paths if not path.exists()] == []
-    else:
-        module = ROOT / arguments[arguments.index("-m") + 1].replace(".", "/")
-        source = (module / "__main__.py" if module.is_dir() else module.with_suffix(".py")).read_text("utf-8")
-        if "run_rounds" in source:
-            source += (ROOT / "tests/mock/soak/rounds.py").read_text("utf-8")
-        options = [word.partition("=")[0] for word in arguments if word.startswith("--")]
-        assert '__name__ == "__main__"' in source
-        assert [option for option in options if f'"{option}"' not in source] == []
+    assert '__name__ == "__main__"' in source
+    assert f"`{form.name}`" in (ROOT / "CONTRIBUTING.md").read_text("utf-8")
 
 
 def test_pages_of_the_table_are_those_that_long_forms_generate():
@@ -55,13 +29,6 @@ def test_pages_of_the_table_are_those_that_long_forms_generate():
             generators[path.relative_to(ROOT).as_posix()] = marker[1]
 
     assert generators == {form.page: form.name for form in FORMS if form.page and not form.results}
-
-
-def test_nightly_tier_runs_the_six_properties_of_upgrades():
-    names = [job.form.name for job in select_jobs(FORMS, ["AREA=upgrade-properties"], {})]
-
-    assert re.search(r"^test-nightly:[^#]* upgrade-properties ", MAKEFILE, re.MULTILINE)
-    assert names == ["plan-test", "replan-test", "gate-test", "resume-test", "batch-test", "account-test"]
 
 
 def test_missing_java_is_an_unmet_need(monkeypatch, tmp_path):

@@ -9,7 +9,6 @@ A *layout* describes the bytes of one version of a message, as a tree with a *no
 from __future__ import annotations
 
 import math
-import os
 import random
 import struct
 import uuid
@@ -24,8 +23,6 @@ BUNDLED = SchemaSet.bundled()
 PAIRS = [(name, version) for name in BUNDLED.names for version in BUNDLED.schema(name).valid_versions]
 """The name and version of every bundled message version."""
 
-ROUNDS = int(os.environ.get("KAFKAPROTO_ROUNDS", "1"))
-"""The factor by which property tests multiply their number of cases."""
 
 _BITS = {nodes.Scalar.INT8: 8, nodes.Scalar.INT16: 16, nodes.Scalar.INT32: 32, nodes.Scalar.INT64: 64}
 _TEXTS = ("", "a", "é", "日本", "😀", "\0", "\x7f", "\u2028", '"\\/', "a" * 126, "a" * 127, "a" * 128, "é" * 8192)

@@ -1,4 +1,4 @@
-"""``python -m tests.support.mocks.kill [--rounds N] [--seed N]``: ``kill -9`` of a mock in the middle of writes.
+"""``kill -9`` of a mock in the middle of writes.
 
 In each round several connections continuously register and unregister their own controllers. At a random moment the
 process is killed and restarted on the same directory. Every acknowledged change must survive, a change in flight may
@@ -9,11 +9,7 @@ Each registration has a random port, so a controller's port shows which change w
 
 from __future__ import annotations
 
-import argparse
 import random
-import shutil
-import sys
-import tempfile
 import threading
 import time
 from dataclasses import dataclass
@@ -156,22 +152,3 @@ def run_kills(directory: Path, rounds: int, seed: int) -> Tally:
         test.run_round()
     test.restart_and_verify()
     return test.tally
-
-
-def main() -> int:
-    """Print the seed and the totals. The directory is kept after a failure."""
-    parser = argparse.ArgumentParser(prog="python -m tests.support.mocks.kill", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=100, metavar="N", help="kills; default: %(default)s")
-    parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N", help="default: random")
-    options = parser.parse_args()
-    directory = Path(tempfile.mkdtemp(prefix="kill-test-"))
-    print(f"seed {options.seed}, directory {directory}", flush=True)
-    started = time.monotonic()
-    tally = run_kills(directory, options.rounds, options.seed)
-    print(f"{tally}; {time.monotonic() - started:.0f} s")
-    shutil.rmtree(directory)
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -6,7 +6,6 @@ Before it starts a node, each fixture calls `kafka_tools`, which skips or fails 
 from __future__ import annotations
 
 import itertools
-import os
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack
 from functools import cache
@@ -19,7 +18,7 @@ from mockcontroller import MockCluster, MockController, running, running_cluster
 from mockcontroller.testing.plugin import GetKafkaTools, MakeMockCluster
 from tests.support.certificates import Certificates
 from tests.support.real_kafka.nodes import CLUSTER_ID, RealBroker, RealController
-from tests.support.releases import NEWEST
+from tests.support.releases import NEWEST, list_tested_versions
 
 from . import secured
 from .shared_tools import SharedTools
@@ -28,9 +27,9 @@ _controller_ids = itertools.count(9000)
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
-    """``any_release`` is each release of KAFKAPROTO_RELEASES, or the newest one."""
+    """``any_release`` is the newest release, or each of several in ``make soak``."""
     if "any_release" in metafunc.fixturenames:
-        metafunc.parametrize("any_release", os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split())
+        metafunc.parametrize("any_release", list_tested_versions(default=NEWEST))
 
 
 @pytest.fixture(scope="session")

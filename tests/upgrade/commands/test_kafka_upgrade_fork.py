@@ -63,7 +63,6 @@ def apply_upgrade(directory, restart, bootstrap, accept=()):
 
 
 @pytest.mark.extended
-@pytest.mark.apply
 def test_apply_takes_the_fork_to_stock_4_4(tmp_path):
     with ExitStack() as process:
         fork = process.enter_context(running(data_dir=tmp_path / "data", **FORK_OPTIONS))
@@ -77,7 +76,6 @@ def test_apply_takes_the_fork_to_stock_4_4(tmp_path):
 
 
 @pytest.mark.extended
-@pytest.mark.apply
 def test_apply_also_completes_if_the_target_has_the_patch_after_all(tmp_path):
     options = {name: value for name, value in FORK_OPTIONS.items() if name != "release"}
     with running_cluster(nodes="1=4.0,2=4.0,3=4.0", **options) as cluster:

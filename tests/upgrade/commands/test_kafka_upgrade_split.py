@@ -117,7 +117,6 @@ def test_apply_does_not_begin_on_two_quorums(start, tmp_path):
 
 
 @pytest.mark.extended
-@pytest.mark.apply
 def test_apply_stops_without_a_rollback_if_a_node_returns_as_its_own_quorum(start, tmp_path):
     cluster = start()
     with ExitStack() as stack:

@@ -19,7 +19,6 @@ def test_a_healthy_cluster_is_not_blocked(quorum):
 
 
 @pytest.mark.extended
-@pytest.mark.apply
 def test_apply_restarts_the_controllers_and_then_the_brokers():
     with running_cluster(nodes=separate_roles(), topic="orders:3:3") as cluster:
 

@@ -1,6 +1,6 @@
 """The Helm scripts of statefulsets.md, with stand-ins for Helm and kubectl.
 
-`make long NAME=kubernetes-test` has real ones.
+`python -m tests.upgrade.kubernetes` has real ones.
 """
 
 import json

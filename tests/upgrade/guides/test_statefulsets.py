@@ -1,6 +1,6 @@
 """The restart script of statefulsets.md, with a stand-in for kubectl.
 
-`make long NAME=kubernetes-test` runs the whole page.
+`python -m tests.upgrade.kubernetes` runs the whole page.
 """
 
 import json

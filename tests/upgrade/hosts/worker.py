@@ -13,7 +13,9 @@ from .isolation import mount
 
 def main(name, image, directory, log_directory):
     if os.getpid() != 1:
-        raise SystemExit("This would change the machine's mounts and network. Run make long NAME=hosts-test instead.")
+        raise SystemExit(
+            "This would change the machine's mounts and network. Run python -m tests.upgrade.hosts instead."
+        )
     # The hosts' disks thus vanish with the case.
     mount("--types", "tmpfs", "--options", "mode=755", "tmpfs", directory)
     cluster = Cluster(Path(image), Path(directory), Path(log_directory))

@@ -1,12 +1,11 @@
 """Tests ``kafka-upgrade`` and ``--from-controller``, which read a running real cluster over the network.
 
-Covers N6 of docs/dev/requirements.md. `make long NAME=live-test` runs these tests with older releases too.
+Covers N6 of docs/dev/requirements.md. `make soak` runs these tests with older releases too.
 """
 
 from __future__ import annotations
 
 import json
-import os
 import shlex
 import shutil
 from contextlib import contextmanager
@@ -22,10 +21,12 @@ from tests.support.commands.in_process import run
 from tests.support.plan_texts import unwrap
 from tests.support.real_kafka.feature_requests import STALE, register
 from tests.support.real_kafka.nodes import RealController, wait_until
-from tests.support.releases import NEWEST, NEWEST_RELEASE
+from tests.support.releases import NEWEST, NEWEST_RELEASE, list_tested_versions
 from tests.support.upgrade.kafka_upgrade_runs import BLOCKED, INCOMPLETE, PASSED
 
-RELEASES = os.environ.get("KAFKAPROTO_RELEASES", NEWEST).split()
+pytestmark = pytest.mark.soak
+
+RELEASES = list_tested_versions(default=NEWEST)
 FREQUENT_SNAPSHOTS = {"metadata.log.max.record.bytes.between.snapshots": "100"}
 
 

@@ -6,22 +6,21 @@ import random
 from collections import Counter
 from functools import partial
 
+from tests.support.seeding import IS_SOAK
 from tests.upgrade.property.generator import generate_cluster
 from tests.upgrade.property.simulation import run_virtually
 
-REQUESTED_CLUSTERS = os.environ.get("KAFKAPROTO_CLUSTERS")
-"""The number of clusters that a long form requests."""
 MAX_FAILURES = 25
 
 
-def list_cluster_numbers(default_count):
-    """Return the numbers of the clusters that a long form requests, or else the first ``default_count``."""
-    first = int(os.environ.get("KAFKAPROTO_FIRST_CLUSTER") or 0)
-    count = int(REQUESTED_CLUSTERS or default_count)
-    return range(first, first + count)
+def list_cluster_numbers(count, *, soak_count):
+    """Return the numbers of the clusters to verify, or only that in KAFKAPROTO_CLUSTER."""
+    if number := os.environ.get("KAFKAPROTO_CLUSTER"):
+        return [int(number)]
+    return range(soak_count if IS_SOAK else count)
 
 
-def verify_clusters(verify, seed, numbers, *, generate=generate_cluster, long_form="plan-test"):
+def verify_clusters(verify, seed, numbers, *, generate=generate_cluster):
     """Verify a property on these clusters. Each has its own generator, so that it can be repeated alone."""
     counts = Counter()
     verified_count = 0
@@ -37,7 +36,8 @@ def verify_clusters(verify, seed, numbers, *, generate=generate_cluster, long_fo
             else:
                 verify(spec, rng, counts)
         except Exception as error:
-            command = f"make long NAME={long_form} KAFKAPROTO_SEED={seed} FIRST={number} CLUSTERS=1"
+            test_file, _, _ = os.environ["PYTEST_CURRENT_TEST"].partition("::")
+            command = f"KAFKAPROTO_SEED={seed} KAFKAPROTO_CLUSTER={number} make soak TESTS={test_file}"
             error.add_note(f"{spec}\nRepeat: {command}")
             failures[number] = error
             print(f"cluster {number} failed", flush=True)

@@ -1,7 +1,4 @@
-"""Judges the accounts and the gates of disturbed rollouts from outside.
-
-``make long NAME=account-test`` is the long form.
-"""
+"""Judges the accounts and the gates of disturbed rollouts from outside."""
 
 from functools import partial
 
@@ -10,13 +7,13 @@ import pytest
 from tests.upgrade.property.account_property import Mishap, generate_small_cluster, verify_accounts
 from tests.upgrade.property.runner import list_cluster_numbers, verify_clusters
 
-pytestmark = [pytest.mark.extended, pytest.mark.apply]
+pytestmark = pytest.mark.extended
 
 
 MISHAPS = list(Mishap)
 
 
-@pytest.mark.parametrize("number", list_cluster_numbers(default_count=len(MISHAPS)))
+@pytest.mark.parametrize("number", list_cluster_numbers(len(MISHAPS), soak_count=200))
 def test_run_accounts_for_each_changed_node_and_stops_none_on_a_stale_gate(number, seed):
     verify = partial(verify_accounts, MISHAPS[number % len(MISHAPS)])
-    verify_clusters(verify, seed, [number], generate=generate_small_cluster, long_form="account-test")
+    verify_clusters(verify, seed, [number], generate=generate_small_cluster)

@@ -19,12 +19,13 @@ from kafkaupgrade.planning.config_steps import plan_config_fixes
 from kafkaupgrade.rendering.step_items import format_steps
 from kafkaupgrade.text import document
 from mockcontroller import running
+from tests.support import seeding
 from tests.support.plan_texts import is_command
 
 # Each command starts a process.
 pytestmark = [pytest.mark.pure, pytest.mark.sanitized, pytest.mark.extended]
 
-ROUNDS = int(os.environ.get("KAFKAPROTO_COMMAND_ROUNDS", "2"))
+ROUNDS = 2 * seeding.ROUNDS
 FRAGMENTS = (*"a1 ,='\"\\$`;&|<>*?#!~%(){}-é😀", "{}", "$(echo x)", ",log.retention.ms=1", "--help", "\\n")
 UNCARRIED_FRAGMENTS = ("[", "]", "\n", "\t", "\u200b")
 TOPIC_VALUES = {

@@ -1,6 +1,6 @@
 """Tests ``apply`` and its gates on random clusters in which one node fails.
 
-``make long NAME=gate-test`` is the long form, and prints how the rollouts ended for each failure.
+``make soak`` prints how the rollouts ended for each failure.
 """
 
 import math
@@ -21,7 +21,7 @@ FIRST_MAX_NODES = 3
 def assign_clusters():
     """Return the cluster numbers by failure. The failures take turns, so that even the short form has each."""
     numbers_by_failure = {}
-    for number in list_cluster_numbers(default_count=len(FAILURES)):
+    for number in list_cluster_numbers(len(FAILURES), soak_count=200):
         failure = FAILURES[number % len(FAILURES)]
         numbers_by_failure.setdefault(failure, []).append(number)
     return numbers_by_failure
@@ -35,4 +35,4 @@ def test_apply_stops_at_a_failed_node_and_completes_without_one(failure, seed):
     verify = partial(verify_gates, failure)
     for is_first, numbers in groupby(CLUSTERS[failure], key=lambda number: number < len(FAILURES)):
         generate = partial(generate_cluster_for, failure, FIRST_MAX_NODES if is_first else math.inf)
-        verify_clusters(verify, seed, numbers, generate=generate, long_form="gate-test")
+        verify_clusters(verify, seed, numbers, generate=generate)

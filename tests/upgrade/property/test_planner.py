@@ -1,6 +1,6 @@
 """Tests the planner on random clusters.
 
-``make long NAME=plan-test`` is the long form, and prints how often each case occurred.
+``make soak`` prints how often each case occurred.
 """
 
 from tests.upgrade.property.hidden_fact_property import verify_hidden_facts
@@ -9,8 +9,8 @@ from tests.upgrade.property.runner import list_cluster_numbers, verify_clusters
 from tests.upgrade.property.stop_property import verify_stop_check
 
 # The defaults keep an ordinary test run short.
-PLAN_CLUSTERS = list_cluster_numbers(default_count=8)
-STOP_CLUSTERS = list_cluster_numbers(default_count=32)
+PLAN_CLUSTERS = list_cluster_numbers(8, soak_count=2000)
+STOP_CLUSTERS = list_cluster_numbers(32, soak_count=2000)
 # Hiding each fact takes hundreds of reports per cluster, so that test gets one cluster in fifty.
 HIDDEN_FACT_CLUSTERS = PLAN_CLUSTERS[::50]
 

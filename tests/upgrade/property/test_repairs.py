@@ -1,4 +1,4 @@
-"""Tests ``apply`` on clusters that need repairs. ``make long NAME=gate-test`` has the long form."""
+"""Tests ``apply`` on clusters that need repairs."""
 
 import random
 from collections import Counter
@@ -13,7 +13,7 @@ from tests.upgrade.property.simulation import run_virtually
 from tests.upgrade.property.specs import ClusterSpec, Condition, NodeSpec
 from tests.upgrade.property.startup import simulate
 
-pytestmark = [pytest.mark.extended, pytest.mark.apply]
+pytestmark = pytest.mark.extended
 
 
 def describe_cluster_with_a_stopped_broker(**options):
@@ -22,17 +22,17 @@ def describe_cluster_with_a_stopped_broker(**options):
 
 
 def test_apply_does_not_fail_an_approved_plan_on_a_damaged_cluster(seed):
-    numbers = list_cluster_numbers(default_count=1)
-    verify_clusters(verify_repairs, seed, numbers, generate=generate_damaged_cluster, long_form="gate-test")
+    numbers = list_cluster_numbers(1, soak_count=200)
+    verify_clusters(verify_repairs, seed, numbers, generate=generate_damaged_cluster)
 
 
 @pytest.mark.parametrize("number", [14, 185], ids=["a voter outside the leader's list", "a gone broker that 3.9 hides"])
 def test_an_admin_does_not_fail_at_a_node_that_the_first_plan_could_not_read(number):
-    verify_clusters(verify_repairs, 2638904535, [number], generate=generate_damaged_cluster, long_form="gate-test")
+    verify_clusters(verify_repairs, 2638904535, [number], generate=generate_damaged_cluster)
 
 
 def test_an_admin_is_asked_for_a_review_once_equal_voter_lists_show_a_further_voter():
-    verify_clusters(verify_repairs, 7, [1571], generate=generate_damaged_cluster, long_form="gate-test")
+    verify_clusters(verify_repairs, 7, [1571], generate=generate_damaged_cluster)
 
 
 def test_apply_asks_for_a_review_if_a_started_node_permits_another_feature():

@@ -8,7 +8,7 @@ import pytest
 
 from kafkaupgrade.inspection.client_evidence import log_blocks
 from kafkaupgrade.inspection.client_evidence.quick_search import QuickSearch
-from tests.support.codec.random_messages import ROUNDS
+from tests.support.seeding import ROUNDS
 from tests.support.upgrade.logs import build_error, build_line, build_message, read
 from tests.upgrade.inspection.client_evidence.layouts import LAYOUTS, SPLITTERS, dump, indent, split
 

@@ -15,10 +15,10 @@ from typing import NamedTuple
 from kafkaupgrade.facts.node_settings import read_voter_list
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.planning.transitions import change_log
+from tests.support.seeding import IS_SOAK
 from tests.support.upgrade.clusters import VOTERS, build_static_cluster, plan
-from tests.upgrade.property.runner import REQUESTED_CLUSTERS
 
-CLUSTER_COUNT = 200 if REQUESTED_CLUSTERS else 100
+CLUSTER_COUNT = 200 if IS_SOAK else 100
 LEADER_ID = 1
 GONE_IDS = (7, 8, 9)
 LISTING_CHANCES = (0.85, 1)

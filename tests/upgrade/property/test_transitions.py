@@ -23,7 +23,7 @@ from kafkaupgrade.rollout.state.transitions import TRANSITIONS
 from tests.support.upgrade.clusters import build_cluster, stop, with_topic_configs
 from tests.support.upgrade.modelled_rollouts import ROLLOUTS, LoggedCluster, Rollout
 
-pytestmark = [pytest.mark.extended, pytest.mark.apply]
+pytestmark = pytest.mark.extended
 
 
 ROWS = [(stage, trigger) for stage, triggers in TRANSITIONS.items() for trigger in triggers]

@@ -15,7 +15,7 @@ from tests.upgrade.property.specs import ClusterSpec, NodeSpec, TopicSpec
 from tests.upgrade.property.startup import simulate
 from tests.upgrade.rollout.serving_cluster import HIDDEN_LOG, QUICK, ServingCluster, virtually
 
-pytestmark = [pytest.mark.extended, pytest.mark.apply]
+pytestmark = pytest.mark.extended
 
 
 CHANGE = "change=broker.rack"

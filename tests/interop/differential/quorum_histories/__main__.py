@@ -1,27 +1,19 @@
-"""Runs histories on Kafka and on the mock, and prints the differences and the times."""
+"""Replays Kafka's transcripts on the mock, without Java, and prints the differences and the times."""
 
 from __future__ import annotations
 
 import argparse
 import logging
 import sys
-from collections.abc import Iterable
 from pathlib import Path
 
-from tests.interop.differential.quorum_histories.random_histories import build_random_history
-from tests.interop.differential.quorum_histories.recording import record
 from tests.interop.differential.quorum_histories.replay import FETCH_TIMEOUTS_MS, replay
-from tests.interop.differential.quorum_histories.transcript import DIRECTORY, Transcript, load_transcript
-from tests.support.seeding import SEED
+from tests.interop.differential.quorum_histories.transcript import load_transcript
 
 
 def _parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tests.interop.differential.quorum_histories", description=__doc__)
-    parser.add_argument("--count", type=int, default=30, help="how many random histories to run")
-    parser.add_argument("--seed", type=int, default=SEED)
-    parser.add_argument(
-        "--replay", nargs="+", type=Path, metavar="FILE", help="replay these transcripts instead, without Kafka"
-    )
+    parser.add_argument("transcripts", nargs="+", type=Path, metavar="FILE")
     parser.add_argument(
         "--fetch-timeout-ms",
         nargs="+",
@@ -36,14 +28,9 @@ def _parse_arguments() -> argparse.Namespace:
 def main() -> int:
     arguments = _parse_arguments()
     logging.getLogger("mockcontroller").setLevel(logging.ERROR)
-    transcripts: Iterable[Transcript]
-    if arguments.replay:
-        transcripts = map(load_transcript, arguments.replay)
-    else:
-        transcripts = (record(build_random_history(arguments.seed, n), DIRECTORY) for n in range(arguments.count))
 
     reports = []
-    for transcript in transcripts:
+    for transcript in map(load_transcript, arguments.transcripts):
         reports.append(replay(transcript, arguments.fetch_timeout_ms))
         print(reports[-1], flush=True)
 

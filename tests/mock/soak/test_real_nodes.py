@@ -1,4 +1,4 @@
-"""``python -m tests.mock.soak.nodes [--releases V ...] [--rounds N]``: compares real nodes at the mock and at Kafka.
+"""Compares real nodes at the mock and at Kafka.
 
 Each scenario runs against the mock and against a real controller of the same release. The run fails if a node logs a
 warning only under the mock, or if the mock needs over half of a real controller's CPU time or memory for many topics.
@@ -7,16 +7,15 @@ This covers N1 and N2 in docs/dev/requirements.md.
 
 from __future__ import annotations
 
-import argparse
 import os
 import re
-import statistics
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
 from typing import NamedTuple
+
+import pytest
 
 from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.kraft.binaries.distribution import parse_version
@@ -28,9 +27,10 @@ from tests.support.mocks.controller_process import MockProcess
 from tests.support.real_kafka.broker_clients import BrokerClients, collect_log_warnings, use_broker
 from tests.support.real_kafka.kafka_frames import leads_quorum
 from tests.support.real_kafka.nodes import RealController
-from tests.support.releases import VERSIONS_SINCE_4_0
+from tests.support.releases import NEWEST, VERSIONS_SINCE_4_0
 
-RELEASES = VERSIONS_SINCE_4_0
+pytestmark = pytest.mark.soak_only
+
 FIRST_WITH_SHARE_GROUPS = parse_version("4.2.0")
 FIRST_WITH_AUTO_JOIN = parse_version("4.2.0")
 JOINING_CONTROLLER_ID = 3001
@@ -179,55 +179,34 @@ def read_committed_voters(node: JoiningNode) -> set[int]:
     return set(end_offsets) if end_offsets.get(partition.leader_id) == partition.high_watermark else set()
 
 
-def combine_runs(runs: list[Measurement]) -> Measurement:
-    """Return the median of each figure, and the warnings of all runs."""
-    medians = {label: statistics.median(run.figures[label] for run in runs) for label in runs[0].figures}
-    warnings = {warning for run in runs for warning in run.warnings}
-    return Measurement(medians, warnings)
+def compare_leaders(version: str, scenario: Scenario) -> tuple[Figures, Figures]:
+    """Run a scenario under the mock and a real controller, check the warnings, and return the figures of both."""
+    with running_mock(version) as leader:
+        mock = scenario(version, leader)
+    with running_real_controller(version) as leader:
+        real = scenario(version, leader)
 
-
-def run_and_report(version: str, scenario: Scenario, rounds: int) -> tuple[Figures, Figures]:
-    """Run a scenario under the mock and under a real controller, alternating which is first, and check the warnings.
-
-    Prints and returns the median figures under the mock and under the real controller.
-    """
-    mock_runs: list[Measurement] = []
-    real_runs: list[Measurement] = []
-    turns = [(running_mock, mock_runs), (running_real_controller, real_runs)]
-    for _ in range(rounds):
-        for running_leader, runs in turns:
-            with running_leader(version) as leader:
-                runs.append(scenario(version, leader))
-        turns.reverse()
-
-    mock = combine_runs(mock_runs)
-    real = combine_runs(real_runs)
-    mock_only = mock.warnings - real.warnings
-    assert not mock_only, f"{version} warns only under the mock:\n" + "\n".join(sorted(mock_only))
+    assert mock.warnings - real.warnings == set(), "a node warns only under the mock"
     for label in mock.figures:
-        print(f"{version:8} {label:24} {mock.figures[label]:8.2f} {real.figures[label]:8.2f}", flush=True)
+        print(f"{label}: {mock.figures[label]:.2f} under the mock, {real.figures[label]:.2f} under Kafka")
     return mock.figures, real.figures
 
 
-def main() -> int:
-    """Print a line for each figure."""
-    parser = argparse.ArgumentParser(prog="python -m tests.mock.soak.nodes", description=__doc__)
-    parser.add_argument("--releases", nargs="+", default=RELEASES, metavar="V", help="default: %(default)s")
-    parser.add_argument("--rounds", type=int, default=1, metavar="N", help="runs per median; default: %(default)s")
-    options = parser.parse_args()
-    print(f"{'release':8} {'':24} {'mock':>8} {'real':>8}   seconds, unless noted", flush=True)
-    for version in options.releases:
-        run_and_report(version, measure_broker_lifecycle, options.rounds)
-        if parse_version(version) >= FIRST_WITH_AUTO_JOIN:
-            run_and_report(version, measure_controller_join, options.rounds)
+@pytest.mark.parametrize("version", VERSIONS_SINCE_4_0)
+def test_nodes_of_each_release_warn_only_as_under_kafka(version, kafka_tools):
+    kafka_tools(version)
+    compare_leaders(version, measure_broker_lifecycle)
+    if parse_version(version) >= FIRST_WITH_AUTO_JOIN:
+        compare_leaders(version, measure_controller_join)
 
-    newest = options.releases[-1]
-    run_and_report(newest, measure_failover, options.rounds)
-    mock_usage, real_usage = run_and_report(newest, measure_many_topics, options.rounds)
+
+def test_failover_warns_only_as_under_kafka(kafka_tools):
+    kafka_tools(NEWEST)
+    compare_leaders(NEWEST, measure_failover)
+
+
+def test_mock_needs_at_most_half_the_resources_of_kafka_for_many_topics(kafka_tools):
+    kafka_tools(NEWEST)
+    mock_usage, real_usage = compare_leaders(NEWEST, measure_many_topics)
     for resource in mock_usage:
         assert mock_usage[resource] <= MAX_SHARE_OF_REAL * real_usage[resource], f"the mock needs too much {resource}"
-    return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

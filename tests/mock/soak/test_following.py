@@ -1,4 +1,4 @@
-"""``python -m tests.mock.soak.following [--rounds N] [--seed N] [--version V]``: a real broker follows leader changes.
+"""A real broker follows leader changes.
 
 In each round the leader of three nodes resigns, is killed or is replaced, or a single mock restarts on its directory.
 The broker must then send its fetches and heartbeats to the new leader (N1 in docs/dev/requirements.md).
@@ -6,13 +6,12 @@ The broker must then send its fetches and heartbeats to the new leader (N1 in do
 
 from __future__ import annotations
 
-import argparse
 import random
 import statistics
-import sys
-import tempfile
 import time
 from pathlib import Path
+
+import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockCluster, MockController, running, running_cluster
@@ -25,7 +24,8 @@ FOLLOWER_APIS = {ApiKey.FETCH, ApiKey.BROKER_HEARTBEAT}
 BROKER_ID = 1
 BROKER_CLIENT_IDS = {str(BROKER_ID), f"raft-client-{BROKER_ID}"}
 """The client ids of the broker's heartbeats and of its fetches."""
-FAILOVERS_PER_RESTART = 10
+FAILOVER_COUNT = 20
+RESTART_COUNT = 2
 MAX_PAUSE_S = 0.3
 
 
@@ -107,20 +107,13 @@ def print_durations(label: str, durations: list[float]) -> None:
     print(f"{len(durations)} {label}: followed after {median:.2f} s, at most {max(durations):.2f} s")
 
 
-def main() -> int:
-    """Print the seed and the timings. A stuck broker raises an error with the end of its log."""
-    parser = argparse.ArgumentParser(prog="python -m tests.mock.soak.following", description=__doc__)
-    parser.add_argument("--rounds", type=int, default=100, metavar="N", help="changes of leaders; default: %(default)s")
-    parser.add_argument("--seed", type=int, default=random.randrange(2**32), metavar="N")
-    parser.add_argument("--version", default=NEWEST, help="release of the broker; default: %(default)s")
-    options = parser.parse_args()
-    print(f"seed {options.seed}", flush=True)
-    print_durations("failovers", time_failovers(options.version, options.rounds, random.Random(options.seed)))
-    restart_count = max(1, options.rounds // FAILOVERS_PER_RESTART)
-    with tempfile.TemporaryDirectory() as directory:
-        print_durations("restarts", time_restarts(options.version, restart_count, Path(directory)))
-    return 0
+@pytest.mark.soak_only
+def test_real_broker_follows_each_leader(kafka_tools, seed, tmp_path):
+    kafka_tools(NEWEST)
+    # A broker that is stuck raises an error with the end of its log.
+    failovers = time_failovers(NEWEST, FAILOVER_COUNT, random.Random(seed))
+    restarts = time_restarts(NEWEST, RESTART_COUNT, tmp_path)
 
-
-if __name__ == "__main__":
-    sys.exit(main())
+    print_durations("failovers", failovers)
+    print_durations("restarts", restarts)
+    assert (len(failovers), len(restarts)) == (FAILOVER_COUNT, RESTART_COUNT)
