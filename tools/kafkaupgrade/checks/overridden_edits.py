@@ -1,5 +1,9 @@
 """Finds the edits of a node's file that have no effect, because a dynamic config takes precedence.
 
+An *edit* is a difference between the file that a node runs with and the file that it will start with. Each file is read
+as a `FileValue`, which is a text, the default, or *hidden*. Hidden is the only form here of a value that is not known.
+Its text is `HIDDEN`, as for a dynamic secret and in a state file, so two hidden values compare as equal.
+
 docs/dev/kafka-behaviour.md has the measurements.
 """
 
@@ -29,15 +33,31 @@ ELECTION_CONFIGS = (MIN_INSYNC_REPLICAS, "unclean.leader.election.enable")
 SECURITY_PREFIXES = ("ssl.", "sasl.", "principal.")
 """Apart from its stores, a listener reads such configs only when it starts."""
 _CONTROLLER_PREFIXES = (*ELECTION_CONFIGS, LISTENER_PREFIX, "max.connection", "metric.", "num.io.", "num.network.")
+"""The dynamic configs that have an effect on a node that is only a controller."""
 
 
 class FileValue(NamedTuple):
-    """What a file gives a config."""
+    """The value that a file gives a config."""
 
-    text: str | None = None
-    """The value in the config's own unit, `HIDDEN` if it cannot be read, or ``None`` if the file has none."""
-    source: str = ""
-    source_text: str = ""
+    text: str | None
+    """The value in the config's own unit. ``None`` stands for the default, as it does in a state file."""
+    source: str
+    """The name in the line that sets the value, such as a synonym in another unit."""
+    source_text: str
+    """The value as that line has it."""
+
+    @property
+    def is_default(self) -> bool:
+        """Whether the file is known to have no line for the config."""
+        return self.text is None
+
+    @property
+    def is_hidden(self) -> bool:
+        """Whether the value is not known, usually because Kafka does not describe a sensitive config."""
+        return self.text == HIDDEN
+
+
+_DEFAULT = FileValue(text=None, source="", source_text="")
 
 
 class OverriddenEdit(NamedTuple):
@@ -47,8 +67,8 @@ class OverriddenEdit(NamedTuple):
     name: str
     stored: StoredConfigs
     value: FileValue
-    is_certain: bool = True
-    """Whether the value is known to be new. Kafka hides the old one of a sensitive config."""
+    replaces_hidden_value: bool = False
+    """Whether the file sets a value where the old one is hidden. The two may be equal, so this may be no edit."""
 
     @property
     def dynamic_text(self) -> str:
@@ -58,14 +78,15 @@ class OverriddenEdit(NamedTuple):
     @property
     def is_overridden(self) -> bool:
         """Whether the two values differ."""
-        return normalize(self.name, self.dynamic_text) != normalize(self.name, self.value.text)
+        return not is_same_value(self.name, self.dynamic_text, self.value.text)
 
 
 def select_overrides(situation: Situation, member: Member) -> StoredConfigs:
     """Return the dynamic configs that a node is known to prefer to its file after its next start."""
     configs = situation.facts.dynamic_configs
-    if isinstance(configs, Unknown) or not (stored := StoredConfigs.of(configs, member.node_id)).names:
-        return StoredConfigs({}, {})
+    stored = StoredConfigs({}, {}) if isinstance(configs, Unknown) else StoredConfigs.of(configs, member.node_id)
+    if not stored.names:
+        return stored
     release = choose_known_release(situation.get_next_release(member))
 
     def has_effect(name: str) -> bool:
@@ -81,20 +102,31 @@ def select_overrides(situation: Situation, member: Member) -> StoredConfigs:
 
 def read_file_value(file: Properties | Unknown, name: str) -> FileValue:
     """Return the value that would apply without the dynamic config ``name``."""
+    if isinstance(file, Unknown):
+        return _build_hidden_value(name)
+
     base_name, scope = split_override(name)
     sources = list_sources(base_name, scope)
     if name not in sources:
         # A listener's connection limit applies beside that of the node.
         base_name, sources = name, (name,)
-    if isinstance(file, Unknown):
-        return FileValue(HIDDEN, name, HIDDEN)
     source = next((source for source in sources if source in file), None)
     if source is None:
-        return FileValue()
+        return _DEFAULT
+
     text = file[source]
     if isinstance(text, Unknown) or (value := resolve({source: text}, base_name, scope)) is None:
-        return FileValue(HIDDEN, source, HIDDEN)
-    return FileValue(value.text.strip(), source, text.strip())
+        return _build_hidden_value(source)
+    return FileValue(text=value.text.strip(), source=source, source_text=text.strip())
+
+
+def _build_hidden_value(source: str) -> FileValue:
+    return FileValue(text=HIDDEN, source=source, source_text=HIDDEN)
+
+
+def is_same_value(name: str, text: str | None, other_text: str | None) -> bool:
+    """Return whether two texts are spellings of one value of a config."""
+    return normalize(name, text) == normalize(name, other_text)
 
 
 def normalize(name: str, text: str | None) -> str | None:
@@ -117,18 +149,28 @@ def list_store_configs(name: str) -> list[str]:
 
 def find_overridden_edits(member: Member, stored: StoredConfigs) -> Iterator[OverriddenEdit]:
     """Yield each value in which a node's next file differs both from its last one and from these overrides."""
-    running, file = member.config.current, complete_next_file(member)
-    if not stored.names or isinstance(running, Unknown) or isinstance(file, Unknown):
+    old_file, new_file = member.config.current, complete_next_file(member)
+    if isinstance(old_file, Unknown):
+        # Each value of the new file would look like an edit.
         return
     for name in sorted(stored.names):
-        old, new = read_file_value(running, name), read_file_value(file, name)
-        if new.text == HIDDEN or normalize(name, old.text) == normalize(name, new.text):
+        old, new = read_file_value(old_file, name), read_file_value(new_file, name)
+        if new.is_hidden or is_same_value(name, old.text, new.text):
             continue
-        edit = OverriddenEdit(member.node_id, name, stored, new, is_certain=old.text != HIDDEN or new.text is None)
-        # Two stores may well have two passwords, so only the location shows an edit.
-        locations = [other for other in list_store_configs(name) if other.endswith(".location") and other != name]
-        if edit.is_overridden and (edit.is_certain or stored.names.isdisjoint(locations)):
+        # A removed line is an edit, whatever its value was.
+        replaces_hidden_value = old.is_hidden and not new.is_default
+        if replaces_hidden_value and _has_dynamic_location(name, stored):
+            # Two stores may well have two passwords, so only the location shows an edit.
+            continue
+        edit = OverriddenEdit(member.node_id, name, stored, new, replaces_hidden_value)
+        if edit.is_overridden:
             yield edit
+
+
+def _has_dynamic_location(name: str, stored: StoredConfigs) -> bool:
+    """Return whether a config belongs to a store whose location another dynamic config sets."""
+    locations = {other for other in list_store_configs(name) if other.endswith(".location") and other != name}
+    return not locations.isdisjoint(stored.names)
 
 
 def group_by_name(edits: Iterable[OverriddenEdit]) -> dict[str, list[OverriddenEdit]]:
@@ -144,10 +186,12 @@ def describe_edits(edits: Iterable[OverriddenEdit]) -> str:
     ids_by_text: dict[str, list[int]] = {}
     for edit in edits:
         value = edit.value
-        subject = "default" if value.text is None else _format_setting(value.source, value.source_text)
+        subject = "default" if value.is_default else _format_setting(value.source, value.source_text)
         layer = "per-broker" if edit.name in edit.stored.own else "cluster-wide"
         text = f"the {layer} dynamic {_format_setting(edit.name, edit.dynamic_text)} applies, not the file's {subject}"
-        ids_by_text.setdefault(text if edit.is_certain else f"{text}, which may be new", []).append(edit.node_id)
+        if edit.replaces_hidden_value:
+            text += ", which may be new"
+        ids_by_text.setdefault(text, []).append(edit.node_id)
     return " ".join(f"On {format_names('node', node_ids)}, {text}." for text, node_ids in ids_by_text.items())
 
 

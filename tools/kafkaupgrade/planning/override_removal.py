@@ -21,6 +21,7 @@ from kafkaupgrade.checks.overridden_edits import (
     ELECTION_CONFIGS,
     SECURITY_PREFIXES,
     OverriddenEdit,
+    is_same_value,
     list_store_configs,
     normalize,
     read_file_value,
@@ -86,7 +87,7 @@ def _list_side_effects(situation: Situation, edits: Sequence[OverriddenEdit]) ->
 
 def _choose_changes(situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
     name = edits[0].name
-    if any(edit.value.text is None for edit in edits):
+    if any(edit.value.is_default for edit in edits):
         return Removal(
             remark="A line may be missing by mistake, so delete the dynamic value only if you want the default."
         )
@@ -118,7 +119,7 @@ def _name_resource(edit: OverriddenEdit) -> Resource:
 
 def _do_brokers_agree(situation: Situation, edit: OverriddenEdit) -> bool:
     values = (read_file_value(member.config.current, edit.name) for member in situation.broker_members)
-    return all(normalize(edit.name, value.text) == normalize(edit.name, edit.value.text) for value in values)
+    return all(is_same_value(edit.name, value.text, edit.value.text) for value in values)
 
 
 def _list_deletions(situation: Situation, edit: OverriddenEdit) -> Mapping[str, str | None]:
@@ -148,7 +149,7 @@ def _find_obstacle(situation: Situation, edits: Sequence[OverriddenEdit], bystan
 def _describe_limits(edits: Sequence[OverriddenEdit]) -> str:
     name = edits[0].name
     remarks = []
-    if not all(edit.is_certain for edit in edits):
+    if any(edit.replaces_hidden_value for edit in edits):
         remarks.append("Kafka hides the earlier value, so first make sure that the file has the newer one.")
     if name.startswith(SECURITY_PREFIXES):
         remarks.append("The listeners follow only at a restart after the broker's next metadata snapshot.")

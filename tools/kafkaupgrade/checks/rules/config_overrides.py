@@ -36,7 +36,7 @@ def file_edits_take_effect(situation: Situation) -> Iterator[Finding]:
         edits += find_overridden_edits(member, stored)
         for name in sorted(stored.names) if member.config.is_from_file else ():
             value = read_file_value(member.config.next, name)
-            if value.text is not None and OverriddenEdit(member.node_id, name, stored, value).is_overridden:
+            if not value.is_default and OverriddenEdit(member.node_id, name, stored, value).is_overridden:
                 yield report_unknown(
                     f"any edit of the overridden {name}", _ONLY_FILE, member.node_id, hazard_depends=False
                 )

@@ -1,9 +1,16 @@
-"""Reports the edits of a rollout that dynamic configs override, and the commands that put them into effect."""
+"""Reports the edits of a rollout that dynamic configs override, and the commands that put them into effect.
+
+An edit is *announced* if ``--server-properties`` has it. Any other edit shows only after the node's restart, as a
+difference from the values that `OverrideCheck` has recorded.
+
+A node falls back to the file that it runs with when a dynamic config is deleted. So a config gets its commands only
+when it *awaits* no node, which means that each edited node runs with its new file.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from kafkaproto.common.wording import format_names
 from kafkaupgrade.checks.overridden_edits import (
@@ -11,8 +18,8 @@ from kafkaupgrade.checks.overridden_edits import (
     describe_edits,
     find_overridden_edits,
     group_by_name,
+    is_same_value,
     list_store_configs,
-    normalize,
     read_file_value,
     select_overrides,
 )
@@ -33,15 +40,43 @@ _WITH_COMMANDS = (*_AFTER_ALL_RESTARTS, EventKind.PAUSED, EventKind.MANUAL)
 """After any other ending the facts may be stale, and the operator may restore the old files."""
 
 
-class OverrideReport(NamedTuple):
-    """The JSON of each overridden config, and the commands for those that await no node."""
+class _RolloutEdit(NamedTuple):
+    """An overridden edit, and how far the rollout has brought it."""
 
-    entries: Sequence[dict[str, Any]] = ()
+    edit: OverriddenEdit
+    is_loaded: bool
+    """Whether the node runs with the edited file."""
+
+
+class OverriddenConfig(NamedTuple):
+    """What an ending says about one dynamic config."""
+
+    name: str
+    node_ids: list[int]
+    """The nodes whose edits the config overrides."""
+    awaited_ids: list[int]
+    """The nodes that must first run with their new files."""
+    message: str
+
+    def as_json(self) -> dict[str, object]:
+        """Return its entry of ``overriddenConfigs``."""
+        return {
+            "name": self.name,
+            "nodeIds": self.node_ids,
+            "awaitedNodeIds": self.awaited_ids,
+            "message": self.message,
+        }
+
+
+class OverrideReport(NamedTuple):
+    """The overridden configs, and the commands for those that await no node."""
+
+    configs: Sequence[OverriddenConfig] = ()
     commands: Sequence[str] = ()
 
     def as_section(self) -> Section:
         """Return its part of an ending's text."""
-        items = [Item(entry["message"]) for entry in self.entries]
+        items = [Item(config.message) for config in self.configs]
         if self.commands:
             order = "this" if len(self.commands) == 1 else "these in order, and stop if one fails"
             items.append(Item(f"To put the files' values into effect, run {order}:", list(self.commands)))
@@ -49,7 +84,8 @@ class OverrideReport(NamedTuple):
 
     def as_json(self) -> dict[str, object]:
         """Return its fields of an ending."""
-        return {"overriddenConfigs": list(self.entries), "overrideCommands": list(self.commands)}
+        entries = [config.as_json() for config in self.configs]
+        return {"overriddenConfigs": entries, "overrideCommands": list(self.commands)}
 
 
 def report_overrides(context: RunContext, kind: EventKind) -> OverrideReport:
@@ -58,13 +94,16 @@ def report_overrides(context: RunContext, kind: EventKind) -> OverrideReport:
         return OverrideReport()
     state = context.state
     situation = Situation(context.last_facts, Goal(gone=context.gone_ids))
-    found = [result for member in situation.members.values() for result in _find_edits(situation, state, member)]
-    entries = []
+    rollout_edits = [each for member in situation.members.values() for each in _find_edits(situation, state, member)]
+    all_edits = [each.edit for each in rollout_edits]
+    unloaded_edits = [each.edit for each in rollout_edits if not each.is_loaded]
+
+    configs = []
     removals = []
-    for name, edits in group_by_name(edit for edit, _ in found).items():
+    for name, edits in group_by_name(all_edits).items():
         # The configs of a store are deleted together.
         related_names = {name, *list_store_configs(name)}
-        awaited_ids = {edit.node_id for edit, is_loaded in found if edit.name in related_names and not is_loaded}
+        awaited_ids = {edit.node_id for edit in unloaded_edits if edit.name in related_names}
         if kind not in _AFTER_ALL_RESTARTS:
             awaited_ids |= _list_unannounced(situation, state, name)
 
@@ -74,18 +113,19 @@ def report_overrides(context: RunContext, kind: EventKind) -> OverrideReport:
         elif kind not in _WITH_COMMANDS:
             remark = "Keep the dynamic value until a run has ended without a failure."
         else:
-            removals.append(_plan_guarded_removal(context, situation, edits))
-            remark = removals[-1].remark
+            removal = _plan_guarded_removal(context, situation, edits)
+            removals.append(removal)
+            remark = removal.remark
         message = f"{describe_edits(edits)} {remark}".rstrip()
         node_ids = [edit.node_id for edit in edits]
-        entries.append({"name": name, "nodeIds": node_ids, "awaitedNodeIds": sorted(awaited_ids), "message": message})
-    return OverrideReport(entries, format_commands(situation, removals))
+        configs.append(OverriddenConfig(name, node_ids, sorted(awaited_ids), message))
+    return OverrideReport(configs, format_commands(situation, removals))
 
 
 def _plan_guarded_removal(context: RunContext, situation: Situation, edits: Sequence[OverriddenEdit]) -> Removal:
     """Plan the removal, unless the dynamic value shields a node from an edit that would have stopped the run."""
     removal = plan_removal(situation, edits)
-    harmful = list(filter(_find_harm, [*edits, *removal.side_effects]))
+    harmful = [edit for edit in (*edits, *removal.side_effects) if _find_harm(edit)]
     if not harmful:
         return removal
     warning = f"Warning: with the file's value, node {harmful[0].node_id} {_find_harm(harmful[0])}."
@@ -108,12 +148,12 @@ def _is_expected(context: RunContext, situation: Situation, edit: OverriddenEdit
     if isinstance(file, Unknown) or (old_source and old_source not in file):
         return False
     announced = read_file_value(file, edit.name)
-    has_same_value = normalize(edit.name, announced.text) == normalize(edit.name, edit.value.text)
+    has_same_value = is_same_value(edit.name, announced.text, edit.value.text)
     return edit.node_id in situation.facts.config_files and has_same_value
 
 
-def _find_edits(situation: Situation, state: State, member: Member) -> Iterator[tuple[OverriddenEdit, bool]]:
-    """Yield each overridden edit of a node, and whether the node runs with it."""
+def _find_edits(situation: Situation, state: State, member: Member) -> Iterator[_RolloutEdit]:
+    """Yield the overridden edits of a node: those that its restart has shown, and those that are only announced."""
     if not shows_running_file(member):
         return
     stored = select_overrides(situation, member)
@@ -123,14 +163,16 @@ def _find_edits(situation: Situation, state: State, member: Member) -> Iterator[
     announced = {edit.name: edit for edit in find_overridden_edits(member, stored)}
     for name in sorted(stored.names):
         has_changed = name in old_values and old_values[name] != record_file_value(member, name)
-        # The operator's copy of a done node's file may predate the edits of COMMAND.
+        # What a done node shows counts for more than its announced file, which may predate the edits of COMMAND.
         if has_changed and (is_done or name not in announced):
             edit = OverriddenEdit(member.node_id, name, stored, read_file_value(member.config.current, name))
             if edit.is_overridden:
-                yield edit, not is_pending
+                yield _RolloutEdit(edit, is_loaded=not is_pending)
         elif name in announced:
-            # Only the restart itself vouches for a hidden value.
-            yield announced[name], is_done and not announced[name].is_certain
+            # A node that had loaded the edit would show the new value, unless Kafka hides that value. Only the restart
+            # itself then vouches for it.
+            edit = announced[name]
+            yield _RolloutEdit(edit, is_loaded=is_done and edit.replaces_hidden_value)
 
 
 def _list_unannounced(situation: Situation, state: State, name: str) -> set[int]:
