@@ -2,6 +2,10 @@
 
 A rerun starts the application once more, on the same topics and without faults. The runner, and not the application,
 has decided when the run ends. So a missing record is lost only if a restart would not deliver it.
+
+1. `needs_rerun` decides whether a run gets a rerun.
+2. `list_rewritten_losses` finds the losses that the rerun may have hidden, because the application starts over.
+3. `may_skip_records` decides whether a stalled service also needs a run with further input.
 """
 
 from __future__ import annotations
@@ -28,37 +32,58 @@ if TYPE_CHECKING:
 def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     """Return whether the application must start once more, without faults, to show whether records are lost.
 
-    Such a rerun is needed if records are missing or changed, or if a service has stalled.
+    Such a rerun is needed if records are missing or changed, or if a service has stalled. It is left out where it
+    cannot change the verdict. The first of the conditions below that applies decides.
     """
     findings = compare_with_baseline(baseline.build_account(ledger), baseline)
-    if (findings.interruption and not findings.has_uncovered_record) or only_retries_bad_records(
-        ledger, findings.fates
-    ):
+    fates = findings.fates
+
+    # A risk explains all that is missing, such as a stop at a bad record.
+    if findings.interruption and not findings.has_uncovered_record:
         return False
+    # The service only looks stalled, and has delivered every real record.
+    if only_retries_bad_records(ledger, fates):
+        return False
+
+    # After a stall, the rerun shows whether the remaining records are lost or only late. But a stall in a backlog of
+    # generated copies is wrong in any case, and a restarted service may stall again after the same number of records.
     if ledger.stop is not None and ledger.stop.reason is StopReason.STALLED:
-        # A stall in a backlog of generated copies is wrong in any case, and a restarted service may stall again after
-        # the same number of records.
-        return not ledger.originals
+        has_generated_copies = bool(ledger.originals)
+        return not has_generated_copies
+
     exit_code = ledger.result.exit
-    is_wrong_already = exit_code is None or (exit_code != 0 and not has_endless_fault(case, ledger))
-    if is_wrong_already or (exit_code == 0 and _has_had_its_restart(ledger, baseline)):
+    # The application has hung, which is wrong already.
+    if exit_code is None:
         return False
-    # A restart may also complete a total, or replace a provisional record.
-    has_substitute = any(record.substitute for record in findings.fates.missing)
-    has_other_texts = findings.has_uncovered_record or findings.has_replaced_record or has_substitute
-    has_unusual_backlog = baseline.is_backlog_unusual(ledger) and findings.fates.lacks_required_record
-    return bool(findings.difference.lost) or has_other_texts or has_unusual_backlog
+    # A failure is wrong already too. Under an endless fault it is right, but must not hide a loss.
+    if exit_code != 0 and not has_endless_fault(case, ledger):
+        return False
+    if exit_code == 0 and _has_had_its_restart(ledger, baseline):
+        return False
+
+    # The rerun may deliver a record that is lost so far.
+    if findings.difference.lost or findings.has_uncovered_record:
+        return True
+    # It may also complete a total, or replace a provisional record.
+    if findings.has_replaced_record or any(record.substitute for record in fates.missing):
+        return True
+    # A rule excuses each missing record. That is doubtful if more input than usual is left uncommitted.
+    return fates.lacks_required_record and baseline.is_backlog_unusual(ledger)
 
 
 def _has_had_its_restart(ledger: Ledger, baseline: Baseline) -> bool:
     """Return whether a rerun is needless, since the last process was a restart without faults and left no work."""
-    if ledger.second_instance is not None:
+    # The restart of the first instance says nothing about what a second instance has left.
+    if not ledger.faults.has_clean_restart or ledger.second_instance is not None:
         return False
+
+    # A command ends when it is done. A service that has exited by itself, or was stopped early, may not be done.
     has_had_time = ledger.stop.has_awaited_retry if ledger.stop is not None else not baseline.settings.service
     has_unread_topic = not baseline.first.ledger.fetched.keys() <= ledger.logs.keys()
+    # The next process may still commit an open transaction.
     has_open_transaction = any(log.has_open_transaction for log in ledger.logs.values())
     has_work_left = ledger.has_unread_records or has_unread_topic or has_open_transaction
-    return ledger.faults.has_clean_restart and has_had_time and not has_work_left
+    return has_had_time and not has_work_left
 
 
 def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
@@ -69,14 +94,19 @@ def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
     earlier = ledger.before_rerun
     if earlier is None or earlier.result.exit != 0:
         return set()
+
+    # An application that was not done has lost nothing yet, so its rerun counts. That is so in two cases.
     # A JVM exits with 0 once an error has ended its last thread, and a service is then restarted in production too.
-    has_died = baseline.settings.service and earlier.stop is None
-    is_group_member = bool(baseline.apis & CONSUMER_APIS)
-    has_left_input = is_group_member and earlier.has_unread_records and not earlier.has_failed_write
-    if has_died or has_left_input:
+    if baseline.settings.service and earlier.stop is None:
         return set()
-    lost = compare_with_baseline(baseline.build_account(earlier), baseline).fates.select_missing(Fate.LOST)
-    return list_rewritten_outputs(ledger, baseline) & {record.source for record in lost}
+    # A group member has only ended early if it has left input for the next process, and has given up no write.
+    is_group_member = bool(baseline.apis & CONSUMER_APIS)
+    if is_group_member and earlier.has_unread_records and not earlier.has_failed_write:
+        return set()
+
+    earlier_findings = compare_with_baseline(baseline.build_account(earlier), baseline)
+    outputs_with_loss = {record.source for record in earlier_findings.fates.select_missing(Fate.LOST)}
+    return outputs_with_loss & list_rewritten_outputs(ledger, baseline)
 
 
 def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
@@ -87,12 +117,14 @@ def list_rewritten_outputs(ledger: Ledger, baseline: Baseline) -> set[str]:
     for source in baseline.links:
         added = _count_results(after, source, baseline) - _count_results(before, source, baseline)
         usual = _count_results(baseline.first, source, baseline)
+        usual_count = usual.total() if baseline.is_traced(source) else baseline.count_records(source)
+        if added.total() < usual_count:
+            continue
+        # A job that sends the next page in each process adds as many records too, but they are new ones. Only an output
+        # that is the same in both runs without faults can show that.
         is_repeatable = usual == _count_results(baseline.second, source, baseline)
-        record_count = usual.total() if baseline.is_traced(source) else baseline.count_records(source)
-        # A job that sends the next page in each process adds as many records too. But those are mostly new records, so
-        # the job has not started over.
-        is_new_work = is_repeatable and 2 * (added & usual).total() <= record_count
-        if added.total() >= record_count and not is_new_work:
+        repeats_most_records = (added & usual).total() > usual_count / 2
+        if repeats_most_records or not is_repeatable:
             rewritten.add(source)
     return rewritten
 
@@ -114,4 +146,8 @@ def may_skip_records(ledger: Ledger, verdict: Verdict) -> bool:
     stop = (ledger.before_rerun or ledger).stop
     if stop is None or not stop.may_go_on:
         return False
-    return verdict.outcome is Outcome.HUNG if verdict.is_wrong else stop.reason is StopReason.STALLED
+    if verdict.is_wrong:
+        # Further input may turn a hang into a loss. Any other wrong outcome stands.
+        return verdict.outcome is Outcome.HUNG
+    # The case has passed in spite of a stall, and the restart may have hidden a skip.
+    return stop.reason is StopReason.STALLED
