@@ -2,11 +2,14 @@
 
 The cells are read once, a block at a time, so the first line appears at once and memory stays bounded. Most tables are
 a single block. In a longer one, a later block may widen a column.
+
+`_lay_out` alone decides the columns, their widths and the headings. `render_table` fills that layout with styled
+segments. `render_plain_table` fills it with the same text, and exists only for speed: it builds no object for a row.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from itertools import islice, repeat
 from operator import add, itemgetter
@@ -79,99 +82,105 @@ class Block:
         return len(self.cells) - 1
 
 
-class _Widths:
-    """The widths of the offset and of the padded columns, in a table for data of ``size`` bytes."""
+class _Layout(NamedTuple):
+    """The columns of one block."""
 
-    def __init__(self, size: int) -> None:
-        self._size = size
-        self._is_single_block = True
-        self._columns = [len(_HEADINGS[column]) for column in _PADDED_COLUMNS]
-        self.offset = len(_OFFSET_HEADING)
+    offset_width: int
+    widths: Mapping[int, int]
+    """The width of each padded column that is shown, from left to right."""
 
-    def fit(self, block: Block) -> None:
-        """Widen the columns for the next block."""
-        self._is_single_block &= block.is_last
+    @property
+    def value_indent(self) -> int:
+        """The width of all that precedes a value."""
+        return sum(width + len(GAP) for width in (self.offset_width, *self.widths.values()))
+
+    def build_templates(self) -> dict[int, str]:
+        """Return for each padded column the template for the operator ``%`` that pads a cell, and adds the gap."""
+        templates = {}
+        for column, width in self.widths.items():
+            alignment = "" if column == _LENGTH_COLUMN else "-"
+            templates[column] = f"%{alignment}{width}s{GAP}"
+        return templates
+
+    def format_headings(self) -> str:
+        """Return the first line of the table."""
+        padded = "".join(template % _HEADINGS[column] for column, template in self.build_templates().items())
+        return _OFFSET_HEADING.rjust(self.offset_width) + GAP + padded + _HEADINGS[_VALUE_COLUMN]
+
+
+def _lay_out(blocks: Iterator[Block], size: int, width: int | None) -> Iterator[tuple[Block, _Layout]]:
+    """Yield each block with its layout. The first block decides which columns are shown, and no column ever narrows."""
+    layout = _Layout(len(_OFFSET_HEADING), {column: len(_HEADINGS[column]) for column in _PADDED_COLUMNS})
+    for number, block in enumerate(blocks):
+        is_first = number == 0
         max_offset = max(block.offsets)
         max_width = _ALWAYS_PADDED_WIDTH
-        if self._is_single_block:
+        if is_first and block.is_last:
             max_width = max(max_width, _PADDING_CHARACTERS // len(block.offsets))
         else:
             # The offsets are certain to grow, so they get their final width at once.
-            max_offset = max(max_offset, self._size - 1)
+            max_offset = max(max_offset, size - 1)
 
-        self.offset = max(self.offset, len(str(max_offset)))
-        for column in _PADDED_COLUMNS:
+        widths = {}
+        for column, earlier_width in layout.widths.items():
             widest_cell = max(map(len, map(itemgetter(column), block.cells)))
-            self._columns[column] = max(self._columns[column], min(widest_cell, max_width))
-
-    def build_template(self, column: int) -> str:
-        """Return the template for the operator ``%`` that pads a cell of this column."""
-        alignment = "" if column == _LENGTH_COLUMN else "-"
-        return f"%{alignment}{self._columns[column]}s{GAP}"
-
-    def add_up(self, columns: Sequence[int]) -> int:
-        """Return the width of the offset and these columns, with their gaps."""
-        return self.offset + len(GAP) + sum(self._columns[column] + len(GAP) for column in columns)
+            widths[column] = max(earlier_width, min(widest_cell, max_width))
+        layout = _Layout(max(layout.offset_width, len(str(max_offset))), widths)
+        if is_first and width is not None:
+            layout = _drop_columns(layout, block, width)
+        yield block, layout
 
 
-def render_plain_table(blocks: Iterator[Block], size: int, escape: Callable[[str], str]) -> Iterator[str]:
-    """Yield the table for data of ``size`` bytes in pieces of whole lines, without styles or wrapping."""
-    widths = _Widths(size)
-    for number, block in enumerate(blocks):
-        widths.fit(block)
-        template = GAP + "".join(map(widths.build_template, _PADDED_COLUMNS)) + "%s%s"
-        if number == 0:
-            yield _OFFSET_HEADING.rjust(widths.offset) + template % _HEADINGS + "\n"
-
-        texts = [escape(template % cells).rstrip() + "\n" for cells in block.cells]
-        # With ``map``, no Python code runs for each row.
-        offsets = map(str.rjust, map(repr, block.offsets), repeat(widths.offset))
-        lines = map(add, offsets, map(texts.__getitem__, block.cell_indexes))
-        line_count = _PIECE_CHARACTERS // widths.add_up(_PADDED_COLUMNS) + 1
-        while piece := "".join(islice(lines, line_count)):
-            yield piece
+def _drop_columns(layout: _Layout, block: Block, width: int) -> _Layout:
+    """Return the layout without the optional columns that leave too little of ``width`` for the values."""
+    widest_value = max(len(cells[_VALUE_COLUMN]) + len(cells[_NOTE_COLUMN]) for cells in block.cells)
+    value_width = min(widest_value, _SUFFICIENT_VALUE_WIDTH)
+    for column in _OPTIONAL_COLUMNS:
+        if layout.value_indent + value_width > width:
+            widths = dict(layout.widths)
+            del widths[column]
+            layout = layout._replace(widths=widths)
+    return layout
 
 
 def render_table(blocks: Iterator[Block], size: int, width: int | None) -> Iterator[Line]:
     """Yield the table for data of ``size`` bytes as lines of styled segments, which fit into ``width``."""
-    widths = _Widths(size)
-    columns: list[int] = []
-    for number, block in enumerate(blocks):
-        widths.fit(block)
-        offset_template = f"%{widths.offset}s{GAP}"
+    for number, (block, layout) in enumerate(_lay_out(blocks, size, width)):
         if number == 0:
-            columns = _select_columns(block, widths, width)
-            headings = "".join(widths.build_template(column) % _HEADINGS[column] for column in columns)
-            yield [Segment("head", offset_template % _OFFSET_HEADING + headings + _HEADINGS[_VALUE_COLUMN])]
+            yield [Segment("head", layout.format_headings())]
 
-        templates = [(column, widths.build_template(column)) for column in columns]
-        padded = [
-            [Segment(_STYLES[column], form % cells[column]) for column, form in templates] for cells in block.cells
+        offset_template = f"%{layout.offset_width}s{GAP}"
+        templates = layout.build_templates().items()
+        padded_cells = [
+            [Segment(_STYLES[column], template % cells[column]) for column, template in templates]
+            for cells in block.cells
         ]
-        value_indent = widths.add_up(columns)
-        value_width = None if width is None else max(width - value_indent, _MIN_VALUE_WIDTH)
-        indentation = [Segment("", " " * value_indent)]
+        value_width = None if width is None else max(width - layout.value_indent, _MIN_VALUE_WIDTH)
+        indentation = [Segment("", " " * layout.value_indent)]
         for offset, index in zip(block.offsets, block.cell_indexes, strict=True):
             cells = block.cells[index]
-            line_start = [Segment("place", offset_template % offset), *padded[index]]
+            line_start = [Segment("place", offset_template % offset), *padded_cells[index]]
             value_and_note = (("value", cells[_VALUE_COLUMN]), ("note", cells[_NOTE_COLUMN]))
             for line_end in _wrap_segments(value_and_note, value_width):
                 yield line_start + line_end
                 line_start = indentation
 
 
-def _select_columns(block: Block, widths: _Widths, width: int | None) -> list[int]:
-    """Return the padded columns that leave enough of ``width`` for the values."""
-    columns = list(_PADDED_COLUMNS)
-    if width is None:
-        return columns
+def render_plain_table(blocks: Iterator[Block], size: int, escape: Callable[[str], str]) -> Iterator[str]:
+    """Yield the text of `render_table` without a width, in pieces of whole lines. ``escape`` converts a row's text."""
+    for number, (block, layout) in enumerate(_lay_out(blocks, size, width=None)):
+        if number == 0:
+            yield layout.format_headings() + "\n"
 
-    widest_value = max(len(cells[_VALUE_COLUMN]) + len(cells[_NOTE_COLUMN]) for cells in block.cells)
-    value_width = min(widest_value, _SUFFICIENT_VALUE_WIDTH)
-    for column in _OPTIONAL_COLUMNS:
-        if widths.add_up(columns) + value_width > width:
-            columns.remove(column)
-    return columns
+        # One template takes all cells of a row: the padded ones, the value and the note.
+        template = GAP + "".join(layout.build_templates().values()) + "%s%s"
+        texts = [escape(template % cells).rstrip() + "\n" for cells in block.cells]
+        # A line is an offset and the text of its cells. With ``map``, no Python code runs for each row.
+        offsets = map(str.rjust, map(repr, block.offsets), repeat(layout.offset_width))
+        lines = map(add, offsets, map(texts.__getitem__, block.cell_indexes))
+        lines_per_piece = _PIECE_CHARACTERS // layout.value_indent + 1
+        while piece := "".join(islice(lines, lines_per_piece)):
+            yield piece
 
 
 def _wrap_segments(segments: Sequence[tuple[str, str]], width: int | None) -> Iterator[Line]:
