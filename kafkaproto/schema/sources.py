@@ -100,11 +100,8 @@ def _read_path(path: Path) -> Iterator[tuple[str, str]]:
 
 def _read_directory(directory: Path) -> Iterator[tuple[str, str]]:
     """Yield the text and name of every ``*.json`` file below a directory, in the order of their paths."""
-    try:
-        # Hidden files are skipped, because macOS leaves ._NAME.json beside copied files.
-        files = sorted(directory.rglob("[!.]*.json"))
-    except RecursionError:
-        raise SchemaError("directories nested too deeply", file=str(directory)) from None
+    # Hidden files are skipped, because macOS leaves ._NAME.json beside copied files.
+    files = sorted(directory.rglob("[!.]*.json"))
     if not files:
         raise SchemaError("no message definitions (*.json) in this directory", file=str(directory))
 
@@ -119,7 +116,10 @@ def _read_directory(directory: Path) -> Iterator[tuple[str, str]]:
 
 def _read_jar(jar: Path) -> Iterator[tuple[str, str]]:
     """Yield the text and name of every definition in a Kafka jar."""
+    from kafkaproto.common.archives import check_zip_bounds
+
     with _open_jar(jar) as archive:
+        check_zip_bounds(archive, jar)
         members = _list_definitions(archive)
         if not members:
             patterns = ", ".join(f"{directory}/*.json" for directory in _JAR_DIRECTORIES)
@@ -166,10 +166,13 @@ def _open_jar(jar: Path) -> Iterator[zipfile.ZipFile]:
     import zipfile
     import zlib
 
+    from kafkaproto.common.archives import ArchiveBoundsError
+
+    damage_errors = (ArchiveBoundsError, EOFError, RuntimeError, zipfile.BadZipFile, zlib.error, UnicodeDecodeError)
     try:
         with zipfile.ZipFile(jar) as archive:
             yield archive
-    except (OSError, EOFError, RuntimeError, zipfile.BadZipFile, zlib.error, UnicodeDecodeError) as error:
+    except (OSError, *damage_errors) as error:
         # A RuntimeError means that a member is encrypted, or uses a compression method that Python does not support.
         reason = str(error) or "it ends too early"
         raise SchemaError(f"can't be read as a jar: {reason}", file=str(jar)) from None

@@ -5,21 +5,28 @@ Only regular files with Kafka's file names are written, and never to a path that
 
 from __future__ import annotations
 
-import lzma
 import re
 import shutil
-import tarfile
 import tempfile
 import weakref
-import zipfile
-import zlib
-from collections.abc import Callable, Iterable, Iterator
-from functools import partial
+from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 from pathlib import Path, PurePosixPath
 from typing import IO, NamedTuple
 
+from kafkaproto.common.archives import (
+    DAMAGE_ERRORS,
+    HEAD_BYTES,
+    ZIP_MAGIC,
+    ArchiveBoundsError,
+    Member,
+    MemberKind,
+    is_tar_header,
+    iter_tar_members,
+    iter_zip_members,
+)
 from kafkaproto.common.constants import METADATA_PARTITION
-from kafkaproto.common.tar_headers import TarHeader
+from kafkaproto.common.decompression import open_decompressed
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from kafkaproto.records.segment import segment_base_offset
 from kafkaproto.records.snapshot import BOOTSTRAP_SNAPSHOT, snapshot_id
@@ -30,21 +37,23 @@ MAX_UNPACKED_BYTES = 8 * 1024**3
 MAX_MEMBERS = 100_000
 """Bounds the memory for the listing, which is read before anything is unpacked."""
 
-_ZIP_MAGIC = b"PK"
 _MAX_LISTED_PATHS = 5
 
-_DAMAGE_ERRORS = (tarfile.TarError, zipfile.BadZipFile, zlib.error, lzma.LZMAError, EOFError, RuntimeError, ValueError)
-"""What the archive modules raise for invalid data. zipfile raises RuntimeError for an encrypted member."""
 _ADVICE = f"archive only {META_PROPERTIES_FILE} and {METADATA_PARTITION}, or unpack it first"
+_REPACK = "pack one whole log directory again"
+_EXPECTED_SOURCES = (
+    "expected a log directory, a tar (plain, gzip, bzip2, xz) or zip archive of one, or a snapshot under "
+    "its original name, OFFSET-EPOCH.checkpoint"
+)
 
 
-class _Member(NamedTuple):
-    """A file or other entry of an archive."""
+class _Entry(NamedTuple):
+    """A member in the listing of an archive."""
 
     path: PurePosixPath
     size: int
-    open: Callable[[], IO[bytes] | None] | None
-    """Opens the content. It is ``None`` for a tar member that is neither a regular file nor a hard link to one."""
+    content_index: int | None
+    """The position of the member that has the content. Only a regular file and a hard link to one have content."""
 
 
 class Unpacked:
@@ -61,7 +70,9 @@ class Unpacked:
             self._unpack()
         except BaseException as error:
             self.remove()
-            if isinstance(error, _DAMAGE_ERRORS):
+            if isinstance(error, ArchiveBoundsError):
+                raise DirectoryError(source, f"is not one whole archive, since {error}; {_REPACK}") from None
+            if isinstance(error, DAMAGE_ERRORS):
                 raise DirectoryError(source, f"damaged, truncated or encrypted archive: {error}") from None
             raise
 
@@ -75,25 +86,12 @@ class Unpacked:
         return re.sub(temporary_path, lambda _: str(self._source), text)
 
     def _unpack(self) -> None:
-        source = self._source
-        with source.open("rb") as file:
-            is_zip = file.read(len(_ZIP_MAGIC)) == _ZIP_MAGIC
-
-        if snapshot_id(source) is not None:
+        if snapshot_id(self._source) is not None:
             self._copy_snapshot()
-        elif tarfile.is_tarfile(source):
-            with tarfile.open(source, tarinfo=TarHeader) as tar:
-                self._extract(_iter_tar_members(tar))
-                self._reject_later_log(tar)
-        elif is_zip:
-            with zipfile.ZipFile(source) as archive:
-                self._extract(_iter_zip_members(archive))
-        else:
-            raise DirectoryError(
-                source,
-                "expected a log directory, a tar (plain, gzip, bzip2, xz) or zip archive of one, or a snapshot under "
-                "its original name, OFFSET-EPOCH.checkpoint",
-            )
+            return
+        # An archive is read twice, since only its whole listing shows which members are needed.
+        entries = self._list_entries()
+        self._extract(self._choose_targets(entries))
 
     def _copy_snapshot(self) -> None:
         """Copy a single snapshot, and the ``meta.properties`` of its log directory if it is in one."""
@@ -103,53 +101,87 @@ class Unpacked:
         if source_directory.name == METADATA_PARTITION and meta_file.is_file():
             shutil.copyfile(meta_file, self.root / meta_file.name)
 
-    def _extract(self, listing: Iterable[_Member]) -> None:
-        """Write the members that belong to the metadata log."""
-        members = self._collect_members(listing)
-        partition = self._find_partition(members)
-        for member in members:
-            target = self._choose_target(member.path, partition)
-            if target is None:
-                continue
-            content = None if member.open is None else member.open()
-            if content is None:
-                reason = f"{member.path.name} is a link or special file; expected a regular file"
-                raise DirectoryError(self._source, reason)
-            with content, target.open("wb") as file:
-                shutil.copyfileobj(content, file)
+    def _iter_members(self) -> Iterator[Member]:
+        with self._open_content() as content:
+            head = content.read(HEAD_BYTES)
+        if is_tar_header(head):
+            with self._open_content() as content:
+                yield from iter_tar_members(content)
+        elif re.match(ZIP_MAGIC, head):
+            yield from iter_zip_members(self._source)
+        else:
+            raise DirectoryError(self._source, _EXPECTED_SOURCES)
 
-    def _reject_later_log(self, tar: tarfile.TarFile) -> None:
-        """Raise ``DirectoryError`` if an archive after the first, as ``cat`` joins them, has a metadata log.
+    @contextmanager
+    def _open_content(self) -> Iterator[IO[bytes]]:
+        """Open the source, and decompress it if it is compressed."""
+        with self._source.open("rb") as file:
+            head = file.read(HEAD_BYTES)
+            file.seek(0)
+            yield open_decompressed(head, file) or file
 
-        Ignoring that log could lose newer records, and unpacking it could mix the files of two nodes.
-        """
-        # This skips each block that is no header, such as the end marker or a script's output.
-        tar.ignore_zeros = True
-        while info := tar.next():
-            path = PurePosixPath(info.name)
-            if _belongs_to_metadata_log(path):
-                reason = f"joins several archives, and a later one has {path.name}; pack one log directory alone"
-                raise DirectoryError(self._source, reason)
-            # This bounds the memory, since tarfile keeps each header. Its type stubs omit the list.
-            tar.members.clear()  # type: ignore[attr-defined]
-
-    def _collect_members(self, listing: Iterable[_Member]) -> list[_Member]:
-        """Return all members. Raises ``DirectoryError`` as soon as their size or number exceeds its limit."""
-        members = []
+    def _list_entries(self) -> list[_Entry]:
+        """Return all entries. Raises ``DirectoryError`` as soon as their size or number exceeds its limit."""
+        entries: list[_Entry] = []
+        link_targets: dict[PurePosixPath, _Entry] = {}
         total_size = 0
-        for member in listing:
-            members.append(member)
-            total_size += member.size
+        for index, member in enumerate(self._iter_members()):
+            if member.kind is MemberKind.SERIES_MARK:
+                raise DirectoryError(self._source, f"is an incremental or split archive; {_REPACK}, without -g or -M")
+
+            # Some Windows tools write backslashes as path separators.
+            path = PurePosixPath(member.name.replace("\\", "/"))
+            if member.kind is MemberKind.HARD_LINK:
+                entry = link_targets[PurePosixPath(member.link_target)]._replace(path=path)
+            else:
+                entry = _Entry(path, member.size, content_index=index if member.kind is MemberKind.FILE else None)
+            entries.append(entry)
+            link_targets[PurePosixPath(member.name)] = entry
+
+            total_size += entry.size
             if total_size > MAX_UNPACKED_BYTES:
                 limit_gib = MAX_UNPACKED_BYTES // 1024**3
                 raise DirectoryError(self._source, f"unpacks to more than {limit_gib} GiB; {_ADVICE}")
-            if len(members) > MAX_MEMBERS:
+            if len(entries) > MAX_MEMBERS:
                 raise DirectoryError(self._source, f"contains more than {MAX_MEMBERS:,} files; {_ADVICE}")
-        return members
+        return entries
 
-    def _find_partition(self, members: Iterable[_Member]) -> PurePosixPath:
+    def _choose_targets(self, entries: list[_Entry]) -> dict[Path, int]:
+        """Return the files to write, each with the position of the member that has its content."""
+        partition = self._find_partition(entries)
+        targets = {}
+        for entry in entries:
+            target = self._choose_target(entry.path, partition)
+            if target is None:
+                continue
+            if entry.content_index is None:
+                reason = f"{entry.path.name} is a link or special file; expected a regular file"
+                raise DirectoryError(self._source, reason)
+            targets[target] = entry.content_index
+
+        is_single_snapshot = len(targets) == 1 and all(snapshot_id(target) is not None for target in targets)
+        if self.root / META_PROPERTIES_FILE not in targets and not is_single_snapshot:
+            reason = f"has no {META_PROPERTIES_FILE}; pack the whole log directory, which holds {METADATA_PARTITION}"
+            raise DirectoryError(self._source, reason)
+        return targets
+
+    def _extract(self, targets: dict[Path, int]) -> None:
+        targets_by_index: dict[int, list[Path]] = {}
+        for target, index in targets.items():
+            targets_by_index.setdefault(index, []).append(target)
+
+        for index, member in enumerate(self._iter_members()):
+            if member.content is None or index not in targets_by_index:
+                continue
+            first_target, *further_targets = targets_by_index[index]
+            with first_target.open("wb") as file:
+                shutil.copyfileobj(member.content, file)
+            for target in further_targets:
+                shutil.copyfile(first_target, target)
+
+    def _find_partition(self, entries: Iterable[_Entry]) -> PurePosixPath:
         """Return the archive's one directory with a log. The name of the metadata partition takes precedence."""
-        log_directories = sorted({member.path.parent for member in members if _is_segment_or_snapshot(member.path)})
+        log_directories = sorted({entry.path.parent for entry in entries if _is_segment_or_snapshot(entry.path)})
         partitions = [path for path in log_directories if path.name == METADATA_PARTITION] or log_directories
         if not partitions:
             raise DirectoryError(self._source, f"contains no segment or snapshot of {METADATA_PARTITION}")
@@ -171,40 +203,3 @@ class Unpacked:
 
 def _is_segment_or_snapshot(path: PurePosixPath) -> bool:
     return segment_base_offset(Path(path.name)) is not None or snapshot_id(Path(path.name)) is not None
-
-
-def _belongs_to_metadata_log(path: PurePosixPath) -> bool:
-    if segment_base_offset(Path(path.name)) is not None:
-        # Topics have segments too. A segment without a directory could be either.
-        return path.parent.name in (METADATA_PARTITION, "")
-    return path.name == QUORUM_STATE_FILE or snapshot_id(Path(path.name)) is not None
-
-
-def _iter_zip_members(archive: zipfile.ZipFile) -> Iterator[_Member]:
-    for info in archive.infolist():
-        # Some Windows tools write backslashes as path separators.
-        path = PurePosixPath(info.filename.replace("\\", "/"))
-        yield _Member(path, info.file_size, partial(archive.open, info))
-
-
-def _iter_tar_members(tar: tarfile.TarFile) -> Iterator[_Member]:
-    """Iterate over the members. Raises EOFError after the last one if the archive is truncated."""
-    earlier_members: dict[PurePosixPath, _Member] = {}
-    for info in tar:
-        path = PurePosixPath(info.name)
-        # tar stores a file's second name, and a file that is listed twice, as a hard link to an earlier member.
-        if info.islnk() and PurePosixPath(info.linkname) in earlier_members:
-            member = earlier_members[PurePosixPath(info.linkname)]._replace(path=path)
-        elif info.isfile():
-            member = _Member(path, info.size, partial(tar.extractfile, info))
-        else:
-            member = _Member(path, info.size, open=None)
-        earlier_members[path] = member
-        yield member
-
-    # tarfile stops silently at a truncated header, which would lose the newest segments.
-    assert tar.fileobj is not None
-    tar.fileobj.seek(tar.offset)
-    end_marker = bytes(tarfile.BLOCKSIZE)
-    if tar.fileobj.read(len(end_marker)) != end_marker:
-        raise EOFError("the end marker is missing")

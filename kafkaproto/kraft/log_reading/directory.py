@@ -72,7 +72,7 @@ class MetadataDirectory:
 
     @classmethod
     def find(cls, path: Path) -> MetadataDirectory:
-        """Open a log directory, its parent, its metadata partition, an archive of one of these, or a snapshot.
+        """Open a log directory, its parent, an archive of either, its metadata partition, or a snapshot.
 
         Raises ``DirectoryError`` if there is none, if there is more than one, or if a file can't be read.
         """

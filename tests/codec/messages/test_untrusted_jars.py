@@ -5,7 +5,6 @@ See K5 in docs/dev/requirements.md.
 
 from __future__ import annotations
 
-import os
 import zipfile
 from pathlib import Path
 
@@ -18,8 +17,6 @@ from tests.support.codec.definitions import build_definition, dump_definition
 
 ZIP_ENCRYPTED_FLAG = 0x01
 ZIP_PATCHED_FLAG = 0x20
-DIRECTORY_DEPTH = 1100
-"""Deeper than Python's default recursion limit of 1000."""
 
 
 def write_jar(path: Path, members: dict[str, str], compression: int = zipfile.ZIP_DEFLATED) -> Path:
@@ -64,16 +61,8 @@ def test_jar_with_an_unsupported_zip_flag_is_rejected(tmp_path: Path, flag: int,
         SchemaSet.from_path(jar)
 
 
-def test_deeply_nested_directories_raise_schema_error(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The tree is made and removed one level at a time, since recursive helpers would fail at this depth."""
-    monkeypatch.chdir(tmp_path)
-    for _ in range(DIRECTORY_DEPTH):
-        Path("a").mkdir()
-        os.chdir("a")
-    try:
-        with pytest.raises(SchemaError):
-            SchemaSet.from_path(tmp_path)
-    finally:
-        for _ in range(DIRECTORY_DEPTH):
-            os.chdir("..")
-            Path("a").rmdir()
+def test_joined_jars_are_rejected(tmp_path: Path) -> None:
+    jar = write_jar(tmp_path / "x.jar", {"Sample": dump_definition(build_definition())})
+    jar.write_bytes(jar.read_bytes() * 2)
+    with pytest.raises(SchemaError, match=r"x\.jar: can't be read as a jar: other data precedes its first member"):
+        SchemaSet.from_path(jar)

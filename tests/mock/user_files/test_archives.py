@@ -1,6 +1,6 @@
 """``--from`` takes an archive or a single snapshot, and leaves no temporary files."""
 
-import os
+import gzip
 import shutil
 import subprocess
 import tarfile
@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from kafkaproto.common.constants import METADATA_PARTITION
+from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.plan import Plan
 from tests.support.kraft.metadata_directories import CLUSTER_ID, write_cluster_directory
@@ -19,7 +20,6 @@ from tests.support.user_files.samples import save
 REGISTERED_IDS = [1, 2, 3, 9990, 9991]
 """The controllers that `write_cluster_directory` registers."""
 TAR_FORMATS = ["tar", "gztar", "bztar", "xztar"]
-every_tar_format = pytest.mark.parametrize("archive_format", TAR_FORMATS)
 every_format = pytest.mark.parametrize("archive_format", ["zip", *TAR_FORMATS])
 
 
@@ -58,11 +58,58 @@ def test_data_directory_is_found_at_any_depth_of_an_archive(data_directory, tmp_
         assert load_and_verify(archive) == CLUSTER_ID
 
 
-def test_incremental_tar_keeps_files_with_different_access_times_together(data_directory, tmp_path):
+def pack_with_shell(command, directory):
+    """Run a command in the directory, and return the file with its output, which has passed through a pipe."""
+    output = subprocess.run(["sh", "-c", command], cwd=directory, check=True, stdout=subprocess.PIPE).stdout
+    return save(directory / "copy", output)
+
+
+@pytest.mark.parametrize(
+    "command",
+    [
+        *(f"tar -c --format={tar_format} tree" for tar_format in ("gnu", "oldgnu", "pax", "ustar", "v7")),
+        pytest.param('tar cf - "$PWD/tree/var/lib/kafka"', id="as kubectl cp runs it"),
+        "tar -c --blocking-factor=1 tree",
+        "tar -c --blocking-factor=2048 tree",
+        "tar -c --label=backup tree",
+        "tar -c tree tree/var/lib/kafka/meta.properties",
+        "tar -cz tree | dd bs=10240 conv=sync",
+        "tar -c tree | split -b 4096 --filter=gzip",
+        "tar -cf a.tar --exclude=meta.properties tree; tar -rf a.tar tree/var/lib/kafka/meta.properties; cat a.tar",
+        f"truncate -s 10M tree/var/lib/kafka/{METADATA_PARTITION}/{0:020}.index; tar -c --sparse tree",
+    ],
+)
+def test_archive_of_gnu_tar_is_loaded(data_directory, tmp_path, command):
     require_gnu_tar()
-    os.utime(data_directory / "meta.properties", (1_700_000_000, 1_700_000_000))
-    subprocess.run(["tar", "-c", "-f", "copy.tar", "-g", "state", "tree"], cwd=tmp_path, check=True)
-    assert load_and_verify(tmp_path / "copy.tar") == CLUSTER_ID
+    assert load_and_verify(pack_with_shell(command, tmp_path)) == CLUSTER_ID
+
+
+@pytest.mark.skipif(not shutil.which("zip"), reason="zip is not installed")
+@pytest.mark.parametrize(
+    "command", ["zip -qr - tree", "zip -qr -fz a.zip tree; cat a.zip", "echo backup | zip -qrz a.zip tree; cat a.zip"]
+)
+def test_archive_of_the_program_zip_is_loaded(data_directory, tmp_path, command):
+    assert load_and_verify(pack_with_shell(command, tmp_path)) == CLUSTER_ID
+
+
+@pytest.mark.parametrize("tar_format", ["gnu", "pax"])
+def test_incremental_tar_is_rejected(data_directory, tmp_path, tar_format):
+    require_gnu_tar()
+    with pytest.raises(DirectoryError, match="is an incremental or split archive"):
+        load_and_verify(pack_with_shell(f"tar -c --format={tar_format} -g state tree", tmp_path))
+
+
+@every_format
+def test_archive_without_meta_properties_is_rejected(data_directory, tmp_path, archive_format):
+    archive = shutil.make_archive(tmp_path / "copy", archive_format, data_directory, METADATA_PARTITION)
+    with pytest.raises(DirectoryError, match=r"has no meta\.properties"):
+        load_and_verify(archive)
+
+
+@pytest.mark.parametrize("compress", [bytes, gzip.compress])
+def test_file_that_is_no_archive_is_rejected(tmp_path, compress):
+    with pytest.raises(DirectoryError, match="expected a log directory"):
+        load_and_verify(save(tmp_path / "copy", compress(b"node.id=1")))
 
 
 @every_format
@@ -73,52 +120,35 @@ def test_truncated_archive_is_rejected(data_directory, tmp_path, archive_format)
         load_and_verify(archive)
 
 
-@every_tar_format
-def test_tar_that_is_followed_by_more_metadata_is_rejected(data_directory, tmp_path, archive_format):
+@pytest.mark.parametrize("compress", [bytes, gzip.compress])
+@pytest.mark.parametrize("ending", [b"", bytes(512), b"x" * 512 + bytes(1_024)], ids=["none", "half", "damaged"])
+def test_tar_without_its_end_marker_is_rejected(data_directory, tmp_path, compress, ending):
+    with tarfile.open(tmp_path / "whole.tar", "w") as tar:
+        tar.add(data_directory, "data")
+        members_size = tar.fileobj.tell()
+    members = (tmp_path / "whole.tar").read_bytes()[:members_size]
+
+    assert load_and_verify(save(tmp_path / "copy", compress(members + bytes(1_024)))) == CLUSTER_ID
+    with pytest.raises(DirectoryError, match="end marker is missing"):
+        load_and_verify(save(tmp_path / "copy", compress(members + ending)))
+
+
+@every_format
+def test_archive_that_is_joined_to_another_file_is_rejected(data_directory, tmp_path, archive_format):
+    def pack(form):
+        return Path(shutil.make_archive(tmp_path / "part", form, data_directory)).read_bytes()
+
+    archive = pack(archive_format)
+    for other in (b"the backup is complete\n", *map(pack, ["zip", *TAR_FORMATS])):
+        for joined in (archive + other, archive + bytes(2**20) + other, other + archive):
+            with pytest.raises(DirectoryError):
+                load_and_verify(save(tmp_path / "copy", joined))
+
+
+@every_format
+def test_nuls_after_an_archive_are_padding(data_directory, tmp_path, archive_format):
     archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
-    save(archive, archive.read_bytes() * 2)
-    with pytest.raises(DirectoryError, match="joins several archives"):
-        load_and_verify(archive)
-
-
-def test_metadata_is_noticed_after_long_padding_and_another_tar(data_directory, tmp_path):
-    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
-    topic = Path(shutil.make_archive(tmp_path / "topic", "tar", data_directory, "orders-0"))
-    save(archive, archive.read_bytes() + bytes(2 * 1024**2) + topic.read_bytes() + archive.read_bytes())
-    with pytest.raises(DirectoryError, match="joins several archives"):
-        load_and_verify(archive)
-
-
-@pytest.mark.parametrize("name", [f"{0:020}.log", "renamed/quorum-state", f"renamed/{9:020}-{1:010}.checkpoint"])
-def test_later_metadata_is_noticed_outside_a_directory_of_its_usual_name(data_directory, tmp_path, name):
-    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
-    save(archive, archive.read_bytes() + tarfile.TarInfo(name).tobuf())
-    with pytest.raises(DirectoryError, match="joins several archives"):
-        load_and_verify(archive)
-
-
-@every_tar_format
-@pytest.mark.parametrize("packed_directory", [".", METADATA_PARTITION])
-def test_tar_that_is_followed_by_a_topic_is_loaded(data_directory, tmp_path, archive_format, packed_directory):
-    shutil.copy(data_directory / "meta.properties", data_directory / METADATA_PARTITION)
-    archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory / packed_directory))
-    topic = Path(shutil.make_archive(tmp_path / "topic", archive_format, data_directory, "orders-0"))
-    save(archive, archive.read_bytes() + topic.read_bytes())
-    assert load_and_verify(archive) == CLUSTER_ID
-
-
-def test_later_tar_that_is_cut_off_inside_a_file_is_rejected(data_directory, tmp_path):
-    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
-    member = tarfile.TarInfo("server.log")
-    member.size = 1_000
-    save(archive, archive.read_bytes() + member.tobuf() + b"the first line\n")
-    with pytest.raises(DirectoryError, match="truncated"):
-        load_and_verify(archive)
-
-
-def test_text_after_a_tar_is_ignored(data_directory, tmp_path):
-    archive = Path(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
-    save(archive, archive.read_bytes() + b"the backup is complete\n")
+    save(archive, archive.read_bytes() + bytes(10_240))
     assert load_and_verify(archive) == CLUSTER_ID
 
 
@@ -138,6 +168,11 @@ def test_snapshot_in_its_directory_keeps_the_cluster_id(snapshot, caplog):
 
 def test_snapshot_outside_its_directory_gets_a_generated_cluster_id(snapshot, tmp_path, caplog):
     generated_id = load_and_verify(shutil.copy(snapshot, tmp_path))
+    assert f"{generated_id} was generated" in caplog.text
+
+
+def test_archive_of_a_single_snapshot_needs_no_meta_properties(snapshot, tmp_path, caplog):
+    generated_id = load_and_verify(shutil.make_archive(tmp_path / "single", "zip", snapshot.parent, snapshot.name))
     assert f"{generated_id} was generated" in caplog.text
 
 
@@ -170,6 +205,16 @@ def test_hard_links_in_a_tar_are_read(data_directory, tmp_path):
         tar.addfile(build_hard_link("data/meta.properties", "./data/meta.properties"))
         assert sum(member.islnk() for member in tar.getmembers()) == 2
     assert load_and_verify(tmp_path / "copy.tar") == CLUSTER_ID
+
+
+def test_each_name_of_a_hard_link_is_unpacked(data_directory, tmp_path):
+    with tarfile.open(tmp_path / "copy.tar", "w") as tar:
+        tar.add(data_directory, "data")
+        tar.addfile(build_hard_link("data/bootstrap.checkpoint", "data/meta.properties"))
+    directory = MetadataDirectory.find(tmp_path / "copy.tar")
+    assert directory.bootstrap_file.read_bytes() == (data_directory / "meta.properties").read_bytes()
+    assert directory.meta is not None
+    directory.unpacked.remove()
 
 
 def test_hard_link_to_a_file_outside_the_tar_is_not_followed(data_directory, tmp_path):

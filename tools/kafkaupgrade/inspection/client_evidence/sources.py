@@ -2,48 +2,37 @@
 
 from __future__ import annotations
 
-import bz2
-import gzip
 import io
-import lzma
 import re
 import shutil
 import subprocess
 import sys
-import tarfile
-import zipfile
-import zlib
-from collections.abc import Callable, Iterator, Mapping
-from functools import partial
+from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any, NamedTuple
 
-from kafkaproto.common.tar_headers import is_tar_header
-from kafkaproto.tools.runner import ToolError
-from kafkaupgrade.inspection.client_evidence.archives import (
+from kafkaproto.common.archives import (
+    DAMAGE_ERRORS,
+    HEAD_BYTES,
+    ZIP_MAGIC,
+    ArchiveBoundsError,
     Member,
-    UnreadPartError,
+    MemberKind,
+    is_tar_header,
     iter_tar_members,
     iter_zip_members,
 )
-from kafkaupgrade.inspection.client_evidence.compressed_parts import CompressedParts
+from kafkaproto.common.decompression import STREAM_MAGICS, open_decompressed
+from kafkaproto.tools.runner import ToolError
 
 STDIN = "-"
 
-_HEAD_BYTES = 512
-"""Enough for the header of a tar archive."""
 _MAX_NESTING = 4
 """Allows a compressed archive of compressed logs, and ends a file that contains itself."""
-_DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
-    rb"\x1f\x8b\x08": gzip.open,
-    rb"BZh[1-9](?:1AY&SY|\x17rE8P)": partial(CompressedParts, bz2.BZ2Decompressor),
-    rb"\xfd7zXZ": partial(CompressedParts, lzma.LZMADecompressor),
-}
 _PROGRAMS = {rb"\x28\xb5\x2f\xfd": "zstd", rb"P\*M\x18": "zstd", rb"\x04\x22\x4d\x18": "lz4"}
 """The compressions that Python cannot read as a stream. The second is the skippable frame with which pzstd begins."""
-_ZIP = rb"PK(\x03\x04|\x05\x06)"
-COMPRESSION_MAGICS = (*_DECOMPRESSORS, *_PROGRAMS, _ZIP)
-_DAMAGE_ERRORS = (OSError, EOFError, zlib.error, lzma.LZMAError, tarfile.TarError, zipfile.BadZipFile)
+COMPRESSION_MAGICS = (*STREAM_MAGICS, *_PROGRAMS, ZIP_MAGIC)
+_READ_ERRORS = (OSError, *DAMAGE_ERRORS)
 _DAMAGED = "it is damaged or truncated, so its end was not read"
 _UNREAD_PART = (
     "it is damaged, truncated or joined to another file, so a part was not read; pass joined files separately"
@@ -78,7 +67,7 @@ class _TolerantStream(io.RawIOBase):
     def look_ahead(self) -> bytes:
         """Return the first bytes, which remain to be read."""
         head = b""
-        while len(head) < _HEAD_BYTES and (data := self.read(_HEAD_BYTES - len(head))):
+        while len(head) < HEAD_BYTES and (data := self.read(HEAD_BYTES - len(head))):
             head += data
         self._unread = head
         return head
@@ -93,7 +82,7 @@ class _TolerantStream(io.RawIOBase):
             return len(data)
         try:
             return 0 if self._has_failed else int(self._stream.readinto1(buffer))
-        except _DAMAGE_ERRORS:
+        except _READ_ERRORS:
             self._has_failed = True
             self._damage[:] = [_DAMAGED]
             return 0
@@ -153,15 +142,15 @@ def _unpack(source: Source, path: Path | None, depth: int = 0) -> Iterator[Sourc
 
 
 def _open_contents(source: Source, path: Path | None) -> Iterator[Source] | None:
-    for magic, decompress in _DECOMPRESSORS.items():
-        if re.match(magic, source.head):
-            return iter([_open_source(source.name, decompress(source.stream), source.damage)])
+    decompressed = open_decompressed(source.head, source.stream)
+    if decompressed is not None:
+        return iter([_open_source(source.name, decompressed, source.damage)])
     for magic, program in _PROGRAMS.items():
         if re.match(magic, source.head):
             return _run_decompressor(program, source, path)
     if is_tar_header(source.head):
         return _open_members(source, iter_tar_members(source.stream))
-    if re.match(_ZIP, source.head):
+    if re.match(ZIP_MAGIC, source.head):
         if path is None:
             raise ToolError(f"{source.name}: is a zip archive in a pipe or another archive; unpack it first")
         return _open_members(source, iter_zip_members(path))
@@ -199,16 +188,18 @@ def _open_members(archive: Source, members: Iterator[Member]) -> Iterator[Source
     has_members = False
     try:
         for member in members:
+            # The content of a hard link has been judged under its earlier name.
+            if member.kind in (MemberKind.DIRECTORY, MemberKind.HARD_LINK):
+                continue
             has_members = True
             name = f"{archive.name}:{member.name}"
             if member.content is None:
                 yield Source(name, b"", io.BytesIO(), [_SPECIAL_MEMBER])
             else:
                 yield _open_source(name, member.content, [])
-    except UnreadPartError:
+    except ArchiveBoundsError:
         archive.damage[:] = [_UNREAD_PART]
-    # zipfile raises RuntimeError for an encrypted member or an unknown compression, and ValueError for a damaged name.
-    except (*_DAMAGE_ERRORS, RuntimeError, ValueError):
+    except _READ_ERRORS:
         archive.damage[:] = ["it is damaged, truncated or encrypted, so some of its files were not read"]
 
     if not has_members or archive.damage:

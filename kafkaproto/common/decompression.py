@@ -1,17 +1,36 @@
-"""Reads all parts of a bzip2 or xz file. ``bz2.open`` and ``lzma.open`` silently stop at an unreadable later part."""
+"""Reads gzip, bzip2 and xz as streams, which raise an error at anything but a whole part, or NULs as padding."""
 
 from __future__ import annotations
 
 import bz2
+import gzip
+import io
 import lzma
-from collections.abc import Callable
+import re
+from collections.abc import Callable, Mapping
 from typing import IO, Any
 
 _CHUNK_BYTES = 2**16
 
+_DECOMPRESSORS: Mapping[bytes, Callable[[IO[bytes]], Any]] = {
+    rb"\x1f\x8b\x08": gzip.open,
+    rb"BZh[1-9](?:1AY&SY|\x17rE8P)": lambda stream: io.BufferedReader(_CompressedParts(bz2.BZ2Decompressor, stream)),
+    rb"\xfd7zXZ": lambda stream: io.BufferedReader(_CompressedParts(lzma.LZMADecompressor, stream)),
+}
+STREAM_MAGICS = tuple(_DECOMPRESSORS)
 
-class CompressedParts:
-    """The uncompressed content. Reading raises an error at anything but a whole part, or NULs as padding."""
+
+def open_decompressed(head: bytes, stream: IO[bytes]) -> IO[bytes] | None:
+    """Return the uncompressed content of a stream that begins with ``head``, or ``None`` if it is not compressed."""
+    for magic, decompress in _DECOMPRESSORS.items():
+        if re.match(magic, head):
+            content: IO[bytes] = decompress(stream)
+            return content
+    return None
+
+
+class _CompressedParts(io.RawIOBase):
+    """The content of all parts of a file. ``bz2.open`` and ``lzma.open`` silently stop at an unreadable later part."""
 
     def __init__(
         self, create_decompressor: Callable[[], bz2.BZ2Decompressor | lzma.LZMADecompressor], stream: IO[bytes]
@@ -20,7 +39,10 @@ class CompressedParts:
         self._decompressor = create_decompressor()
         self._stream = stream
 
-    def readinto1(self, buffer: Any) -> int:
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
         """Put the next bytes into the buffer, and return their number, which is 0 at the end."""
         while (data := self._read_input()) is not None:
             if content := self._decompressor.decompress(data, len(buffer)):
@@ -36,7 +58,7 @@ class CompressedParts:
             return b""
         if data := self._stream.read(_CHUNK_BYTES):
             return data
-        raise EOFError
+        raise EOFError("the compressed data ends too early")
 
     def _begin_next_part(self) -> bytes | None:
         data = self._decompressor.unused_data
