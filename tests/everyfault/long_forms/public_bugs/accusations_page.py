@@ -32,15 +32,13 @@ _CONFIGURATIONS = {
 }
 
 _TEXT = """\
-A configuration is accused if any of its trials has a wrong case, no verdict, or a risk that fails the trial and is not counted apart below.
 Most of these programs were used to develop the verdicts, so expect more false accusations on other programs.
 
 {table}
 The configurations that need `--accept-risk` are counted apart, since the trial fails without that option, and what it reports is true.
 Either they keep their framework's default of starting at the latest offset and have skipped inputs, or they write to a file that no fault can reach.
 
-A [risk](delivery.md#what-should-i-do-about-a-risk) that does not fail the trial is no accusation, but the user has to read and judge that risk.
-These are the risks, each with the number of correct configurations that get it: {risks}.
+These are the [risks](delivery.md#what-should-i-do-about-a-risk), each with the number of correct configurations that get it: {risks}.
 
 A configuration with "only selected cases" ran just the cases that it was written to test, so its pass says nothing about the other default cases.
 Only the repaired variants ran all default cases of `--instances 2`. Of the other configurations, only [some services on frameworks](services.md#results-of-common-frameworks) had a second instance, and none ran `group-churn`.

@@ -16,14 +16,15 @@ from tests.everyfault.long_forms.public_bugs.reviews import get_review
 from tests.everyfault.long_forms.public_bugs.trials import FORM_NAME, OPTIONS
 from tests.everyfault.long_forms.results import Results, Trial, load_results
 
-_TITLES = ("Report", "Bug in", "Trigger and cause", "On plain Kafka", "Result", "Repair", "Repaired variant")
+_TITLES = ("Report", "Bug in", "Trigger and cause", "On plain Kafka", "Result", "Repair")
 
 _TEXT = """\
 - **Known bugs that are found: {known_score}.** These bugs were known when the cases were designed, so this figure is too optimistic.{known_caveats}
 - **Unseen bugs that are found: {unseen_score}.** No case was designed for them, so this figure says more about a bug of yours.{unseen_caveats}
 {accusation_figures}
 
-A bug counts as *found* if [`every-fault --instances 2 --invent-records`](services.md) reports a wrong default case because of the bug, and passes the repaired program. A configuration is *accused* if the program is correct, and `every-fault` does not pass it, even with `--accept-risk` for a file that no fault reaches or for a start at the latest offset.
+A bug counts as *found* if [`every-fault --instances 2 --invent-records`](services.md) reports a wrong default case because of the bug, and passes the repaired program. A risk alone does not count.
+A correct configuration is *accused* if any of its trials has a wrong case, no verdict, or a risk that fails the trial, apart from [two accepted risks](#correct-configurations).
 The samples are small, and not random.
 
 Each bug has a small service that turns orders into invoices, in a faulty variant and a repaired variant.
@@ -52,7 +53,6 @@ and waits until no invoice has come for {stall_seconds} seconds. The faulty vari
 
 Each variant then has one trial, with 20 orders and `{options}`.
 The trials of all services on this page were allowed to invent records, as with `--invent-records`.
-A bug is found if the faulty variant has a wrong case that the bug causes, and the repaired variant passes. A risk alone does not count as finding a bug.
 
 `make long NAME=public-bugs-test` repeats both steps for `tests/everyfault/long_forms/public_bugs/catalog.py`.
 {source}
@@ -112,7 +112,7 @@ def _format_bugs(bugs: Sequence[Bug], results: Results) -> str:
 def _format_row(bug: Bug, trials: tuple[Trial, Trial] | None) -> Sequence[str]:
     report, description = f"[{bug.name}]({bug.url})", f"{bug.trigger}. {bug.cause}."
     if trials is None:
-        return report, bug.faulty.program.framework.name, description, "", NOT_RUN, bug.repair, ""
+        return report, bug.faulty.program.framework.name, description, "", NOT_RUN, bug.repair
     faulty, repaired = trials
     return (
         report,
@@ -121,7 +121,6 @@ def _format_row(bug: Bug, trials: tuple[Trial, Trial] | None) -> Sequence[str]:
         f"delivers {Delivery(*faulty.plain_kafka)}",
         f"{'**found**' if is_found(bug, faulty, repaired) else 'missed'}: {_format_trial(faulty)}",
         bug.repair,
-        _format_trial(repaired),
     )
 
 

@@ -4,8 +4,17 @@ A *round* has one copy of each record. Within a round, equal ids get the same ne
 key. So the two sides of a join still match, and a refund still names its payment. If an id is a plain number, a
 reference to it from another record is recognized only in the key, or in a field with a name such as ``payment_id``.
 
-A copy differs from its original only in its ids and its key. In a binary key, only a text or a plain integer is
-replaced, and the key stays as it is if neither has room for a new value.
+A copy differs from its original only in its ids and its key. The ids are those that reach an output, and one field by
+which a service may recognize duplicates (see `_choose_ids`). All other fields stay, since they may be foreign keys.
+
+Binary records, such as Avro or Protobuf, are copied without a schema. `binary_texts` recognizes a string by the length
+in the byte before it, and a new id keeps that length, so that all other bytes stay valid. An id that is encoded as an
+integer is not found. In rare cases the bytes of another field look like a string, and a copy is changed in the wrong
+place.
+
+In a binary key, only such a string or a plain integer is replaced, and the key stays as it is if neither has room for a
+new value. Any other binary key stays too, such as the Avro key ``{id: 1}``, since a changed byte could belong to the
+schema's id.
 """
 
 from __future__ import annotations

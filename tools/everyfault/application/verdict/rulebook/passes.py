@@ -2,6 +2,9 @@
 
 The first is a loss, and the second is a hang. A service has *passed* an input if it has committed past that input. If
 the service never commits, the output of a later input of the same partition counts instead.
+
+A service that never commits, and that stores a repeated record only once, cannot show that it has passed the last
+records of a partition. Such a service has hung if those records are missing.
 """
 
 from __future__ import annotations

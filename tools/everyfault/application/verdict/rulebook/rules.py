@@ -258,24 +258,23 @@ UNPROCESSED_SHARE = Rule(
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.NO_OUTPUT,
     condition="Some inputs rightly have no output, because they have expired or are still waiting. The missing "
-    "records cannot be traced to any input, but there are no more of them than those inputs would have produced. For "
-    "example, three inputs have expired, and three records are missing. Other inputs might have lost those records "
-    "instead.",
+    "records cannot be traced to any input, but there are no more of them than those inputs would have produced.",
     select=lambda records, evidence: _select_share(records, evidence, lambda _: True),
 )
+"""For example, three inputs have expired, and three records are missing. Other inputs might have lost those instead."""
 OTHER_FORM = Rule(
     "other-form",
     fate=Fate.NOT_TRACEABLE,
     risk=RiskCode.UNCONFIRMED_LOSS,
     condition="The input's id has reached the output, but in a record that may not be its result. For example, the "
-    "output has `failed to process A7001` in place of `invoice for A7001`. Or a transfer needs a debit and a credit, "
-    "and its two records might both be the debit.",
+    "output has `failed to process A7001` in place of `invoice for A7001`.",
     select=lambda records, _: [record for record in records if record.substitute is not None],
 )
 """This rule applies only where the whole text of the record cannot be compared, since a change is otherwise unexpected.
 
 `id_comparison` has the conditions for a regrouped record, which has new words or may repeat another result of its
-input. `rewordings` has those for an output that varies, and for a run with a bad record.
+input, such as the debit of a transfer in place of its credit. `rewordings` has those for an output that varies, and for
+a run with a bad record.
 """
 QUIET_AT_BAD_RECORD = Rule(
     "quiet-at-bad-record",
