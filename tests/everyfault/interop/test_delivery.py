@@ -26,7 +26,6 @@ from tests.everyfault.interop.delivery_commands import (
     write_orders,
 )
 from tests.everyfault.interop.example_service import LOSSY_SERVICE, MASKS, copy_examples
-from tests.support.clients.installation import install_python_packages
 from tests.support.docs.console import PATH, Session, parse_steps
 from tests.support.docs.pages import Reader, find_files
 from tests.support.paths import ROOT
@@ -49,9 +48,7 @@ def read_page(name, port):
 
 
 @pytest.mark.timeout(1200)
-def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path, monkeypatch):
-    install_python_packages(tmp_path / "packages", ["fastavro==1.16.0"])
-    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "packages"), prepend=os.pathsep)
+def test_guide_takes_a_faulty_service_to_a_right_one(tmp_path):
     port = reserve_port()
     page = read_page("docs/guides/testing/delivery.md", port)
     before, first_line, second_line, after = re.split(r"```text\n(.*\n)(.*\n)```", page)
