@@ -145,6 +145,19 @@ def test_archive_that_is_joined_to_another_file_is_rejected(data_directory, tmp_
                 load_and_verify(save(tmp_path / "copy", joined))
 
 
+def test_tar_member_with_a_negative_size_is_rejected(tmp_path):
+    member = tarfile.TarInfo("meta.properties")
+    member.size = -tarfile.BLOCKSIZE
+    with pytest.raises(DirectoryError, match="archive"):
+        load_and_verify(save(tmp_path / "copy", member.tobuf(tarfile.GNU_FORMAT) * 2 + bytes(1_024)))
+
+
+def test_archive_with_too_many_files_is_rejected(data_directory, tmp_path, monkeypatch):
+    monkeypatch.setattr("kafkaproto.kraft.log_reading.archives.MAX_MEMBERS", 2)
+    with pytest.raises(DirectoryError, match="more than 2 files"):
+        load_and_verify(shutil.make_archive(tmp_path / "copy", "tar", data_directory))
+
+
 @every_format
 def test_nuls_after_an_archive_are_padding(data_directory, tmp_path, archive_format):
     archive = Path(shutil.make_archive(tmp_path / "copy", archive_format, data_directory))
