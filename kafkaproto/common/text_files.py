@@ -38,8 +38,7 @@ def decode_bytes(data: bytes, default: str) -> tuple[str, str]:
     default_encoding = webencodings.Encoding(default, codecs.lookup(default))
     try:
         text, encoding = webencodings.decode(data, default_encoding, errors="strict")
-        # A script that copies a file may put a second BOM before the first.
-        return text.lstrip("\ufeff").replace("\r\n", "\n").replace("\r", "\n"), encoding.name.upper()
+        return text.replace("\r\n", "\n").replace("\r", "\n"), encoding.name.upper()
     except UnicodeDecodeError as error:
         line = error.object[: error.start].decode(error.encoding).count("\n") + 1
         reason = f"invalid {error.encoding.upper()} in line {line}; save the file as UTF-8"

@@ -27,7 +27,7 @@ def read_properties(source: str | PathLike[str]) -> dict[str, str]:
     is_text = isinstance(source, str) and _is_text(source)
     try:
         if is_text:
-            return _parse(str(source).lstrip("\ufeff"))
+            return _parse(str(source).removeprefix("\ufeff"))
         return _parse(read_text_file(source, _KAFKA_ENCODING))
     except (properties.EscapeError, TextFileError) as error:
         reason = str(error)

@@ -30,9 +30,6 @@ else:
 Stream = Any
 """The stream that construct passes along: an ``Input`` when it parses, and a ``BytesIO`` when it builds."""
 
-_MAX_QUOTED_NUMBER = 10**40
-"""Errors omit larger integers, since Python cannot format thousands of digits."""
-
 _NULL_IS_INVALID = "null, where this version has no null"
 
 # The markers before a nullable struct.
@@ -150,8 +147,7 @@ class Number(_Subconstruct):
         try:
             return self.subcon._build(obj, stream, context, path)
         except (cs.ConstructError, ValueError):
-            is_quotable = type(obj) in (int, float) and abs(obj) < _MAX_QUOTED_NUMBER
-            description = str(obj) if is_quotable else type(obj).__name__
+            description = str(obj) if type(obj) in (int, float) else type(obj).__name__
             raise Fault(f"{description} is not a valid {self.scalar.value}", path, stream.tell()) from None
 
 

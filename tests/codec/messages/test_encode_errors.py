@@ -103,15 +103,6 @@ def build_create_topics(**fields: object) -> CreateTopicsRequest:
         ),
         pytest.param(
             InvalidMessage(
-                build_create_topics(num_partitions=10**5000),
-                version=7,
-                path="topics[1].num_partitions",
-                reason="int is not a valid int32",
-            ),
-            id="number of thousands of digits",
-        ),
-        pytest.param(
-            InvalidMessage(
                 build_create_topics(num_partitions=1.0),
                 version=7,
                 path="topics[1].num_partitions",

@@ -15,7 +15,6 @@ ENCODINGS = {
     "bom": lambda text: text.encode("utf-8-sig"),
     "powershell": lambda text: ("\ufeff" + text.replace("\n", "\r\n")).encode("utf-16-le"),
     "utf-16-be": lambda text: ("\ufeff" + text).encode("utf-16-be"),
-    "two boms": lambda text: ("\ufeff" + text).encode("utf-8-sig"),
 }
 every_encoding = pytest.mark.parametrize("encode", ENCODINGS.values(), ids=ENCODINGS)
 

@@ -54,7 +54,7 @@ def test_records_are_partitioned_by_key_or_else_in_turn(tmp_path):
         ('{"value": {"base64": "A A=="}}', "value: invalid Base64"),
         ('{"value": "a", "headers": ["ab"]}', "headers: expected an object"),
         ('{"value": "a", "headers": false}', "headers: expected an object"),
-        (r'{"value": "a", "headers": {"\ud800": "b"}}', r"header '\ud800': has an unpaired surrogate"),
+        (r'{"value": "\ud800"}', "'utf-8' codec can't encode"),
         pytest.param("[" * 100_000, "the JSON is nested too deeply", id="deep"),
     ],
 )

@@ -22,9 +22,7 @@ class RecordContent(NamedTuple):
 def parse_record(line: str) -> RecordContent:
     """Return the record that a JSON line specifies. Raises `ValueError` with a message that names the invalid field."""
     try:
-        # No field accepts a number. Integers are parsed as floats, since Python would reject a very long integer with
-        # an error message of its own.
-        fields = json.loads(line, object_pairs_hook=_build_object, parse_int=float)
+        fields = json.loads(line, object_pairs_hook=_build_object)
     except json.JSONDecodeError as error:
         raise ValueError(f"invalid JSON at column {error.colno}") from None
     except RecursionError:
@@ -58,9 +56,7 @@ def _parse_headers(headers: object) -> Iterator[Header]:
     for pair in pairs if isinstance(pairs, list) else [pairs]:
         match pair:
             case [str(name), data]:
-                field = f"header {_quote(name)}"
-                _encode_text(name, field)
-                yield Header(name, _parse_data(data, field))
+                yield Header(name, _parse_data(data, f"header {_quote(name)}"))
             case _:
                 raise ValueError("headers: expected an object, or a list of [name, value] pairs")
 
@@ -70,20 +66,13 @@ def _parse_data(data: object, field: str) -> bytes | None:
         case None:
             return None
         case str(text):
-            return _encode_text(text, field)
+            return text.encode()
         case {"base64": str(encoded), **others} if not others:
             try:
                 return base64.b64decode(encoded, validate=True)
             except ValueError:
                 raise ValueError(f"{field}: invalid Base64") from None
     raise ValueError(f'{field}: expected a string, {{"base64": STRING}} or null; write other JSON as a string')
-
-
-def _encode_text(text: str, field: str) -> bytes:
-    try:
-        return text.encode()
-    except UnicodeEncodeError:
-        raise ValueError(f"{field}: has an unpaired surrogate, which UTF-8 cannot encode") from None
 
 
 def _quote(name: str) -> str:

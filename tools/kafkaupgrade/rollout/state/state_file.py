@@ -76,8 +76,6 @@ def read_state(path: Path, record_types: Mapping[str, type] | None = None) -> St
         raise RolloutError(f"--state-file {path}: {error.strerror}") from None
     except (ValueError, RecursionError) as error:
         raise RolloutError(f"--state-file {path} is invalid: {error}") from None
-    except MemoryError:
-        raise RolloutError(f"--state-file {path} does not fit into memory") from None
 
 
 def _read_text(path: Path) -> str:
