@@ -51,11 +51,6 @@ class LiveCluster:
     discovery: Discovery | None = field(default=None, compare=False, repr=False)
     """Opens further connections to the same cluster. It has no open connection."""
 
-    def runs(self, controller_id: int) -> bool:
-        """Return whether a controller is running, according to what the leader knew when the read began."""
-        assert self.quorum is not None, "the quorum was not described"
-        return controller_id == self.quorum.leader_id or self.quorum.is_fetching(controller_id)
-
 
 def read_cluster(
     bootstrap: str,

@@ -67,8 +67,7 @@ class SnapshotWriter:
     """A context manager that writes a snapshot. It leaves a complete file, or no file after an error.
 
     A dynamic quorum has ``kraft_version`` and ``voters``, which are written after the header. All records get
-    ``timestamp``, in ms. ``last_contained_timestamp`` is the timestamp of the last log record that the snapshot
-    covers, and defaults to ``timestamp``.
+    ``timestamp``, in ms.
     """
 
     def __init__(
@@ -78,7 +77,6 @@ class SnapshotWriter:
         end_offset: int,
         epoch: int,
         timestamp: int,
-        last_contained_timestamp: int | None = None,
         kraft_version: KRaftVersionRecord | None = None,
         voters: VotersRecord | None = None,
         codec: SchemaSet | None = None,
@@ -89,9 +87,7 @@ class SnapshotWriter:
         self._codec = codec or SchemaSet.bundled()
         self._timestamp = timestamp
 
-        if last_contained_timestamp is None:
-            last_contained_timestamp = timestamp
-        header = SnapshotHeaderRecord(last_contained_log_timestamp=last_contained_timestamp)
+        header = SnapshotHeaderRecord(last_contained_log_timestamp=timestamp)
         self._leading_messages: list[Message] = [header]
         if kraft_version is not None:
             self._leading_messages.append(kraft_version)

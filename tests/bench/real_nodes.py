@@ -19,10 +19,11 @@ from kafkaproto.kraft.binaries.errors import KafkaUnavailable
 from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller.real_kafka.archive_writer import ArchiveWriter
 from mockcontroller.real_kafka.main_classes import main_class
-from mockcontroller.real_kafka.process import CLUSTER_ID, random_uuid, reserve_port, wait_until
+from mockcontroller.real_kafka.process import CLUSTER_ID, random_uuid, reserve_port
 from mockcontroller.real_kafka.tools import KafkaTools
 from tests.bench.rows import Row
 from tests.bench.targets import Target
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 PART = "real-nodes"

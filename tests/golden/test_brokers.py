@@ -32,6 +32,7 @@ from mockcontroller.options.listener_config import ListenerConfig
 from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import Raft
 from tests.golden.sessions.recordings import CLUSTER_ID, find_response, load_recording
+from tests.support.mocks.single_streams import serve_stream
 from tests.support.recordings.corpora import Row
 
 JsonObject = dict[str, Any]
@@ -103,7 +104,7 @@ class _Broker:
             frame = frame.replace(recorded_id.bytes, mock_id.bytes)
         client, server_stream = trio.testing.memory_stream_pair()
         async with trio.open_nursery() as nursery:
-            nursery.start_soon(self._server.serve_stream, server_stream, "127.0.0.1:1", _LISTENER)
+            nursery.start_soon(serve_stream, self._server, server_stream, "127.0.0.1:1", _LISTENER)
             await client.send_all(frame)
             response = await client.receive_some()
             nursery.cancel_scope.cancel()

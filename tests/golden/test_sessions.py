@@ -38,6 +38,7 @@ from mockcontroller.options.node import NodeConfig
 from mockcontroller.state.raft import NO_LEADER, Raft
 from tests.golden.sessions.recordings import find_response, load_recording
 from tests.golden.sessions.states import SKIPPED_SCENARIOS, State, find_state
+from tests.support.mocks.single_streams import serve_stream
 from tests.support.recordings.corpora import Row
 
 _LISTENER = ListenerConfig("CONTROLLER", "controller", Address("127.0.0.1", 29093))
@@ -147,7 +148,7 @@ class _Peers:
     def get_stream(self, name: object) -> trio.abc.Stream:
         if name not in self._streams:
             client_stream, server_stream = trio.testing.memory_stream_pair()
-            self._nursery.start_soon(self._server.serve_stream, server_stream, f"peer {name}", _LISTENER)
+            self._nursery.start_soon(serve_stream, self._server, server_stream, f"peer {name}", _LISTENER)
             self._streams[name] = client_stream
         return self._streams[name]
 

@@ -30,9 +30,9 @@ from kafkaproto.protocol.addresses import Address
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running
 from mockcontroller.node.cluster import RealBrokerError
-from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.real_kafka.quorum_member import send_request
 from tests.support.mocks.control_port import ControlPortClient, control_port
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60

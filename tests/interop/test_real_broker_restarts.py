@@ -17,9 +17,9 @@ from kafkaproto.protocol.addresses import Address
 from mockcontroller import arunning, running, running_cluster
 from mockcontroller.node.cluster import RealBrokerError
 from mockcontroller.node.real_brokers import runner as broker_runner
-from mockcontroller.real_kafka.process import wait_until
 from tests.support.browser import wait_for_text
 from tests.support.mocks.control_port import ControlPortClient, control_port
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60

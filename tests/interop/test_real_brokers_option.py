@@ -13,10 +13,10 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.releases import release_of
 from mockcontroller import arunning, running_cluster
 from mockcontroller.node.real_brokers import probe as broker_probe
-from mockcontroller.real_kafka.process import wait_until
 from tests.support.docs.console import Session
 from tests.support.docs.pages import Reader
 from tests.support.paths import ROOT
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 TIMEOUT_S = 60

@@ -13,9 +13,9 @@ from mockcontroller.node import process_runner
 from mockcontroller.node.cluster import RealNodeError
 from mockcontroller.node.node_life import NodeStatus
 from mockcontroller.node.real_nodes.readiness import Readiness
-from mockcontroller.real_kafka.process import wait_until
 from tests.support.mocks.control_port import ControlPortClient
 from tests.support.mocks.controller_process import COMMAND, run_mock_controller
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST, NEWEST_RELEASE
 
 pytest_plugins = ["pytester"]

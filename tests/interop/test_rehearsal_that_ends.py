@@ -14,8 +14,8 @@ import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockController, MockOptions, running
-from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.testing.plugin import GetKafkaTools
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 STALE_ID = 9990

@@ -32,9 +32,12 @@ class Limits:
       connection is muted. If there is neither, it is closed as soon as it is accepted.
     * ``idle_timeout`` is in seconds. It closes a connection whose peer neither sends nor awaits a response, or does not
       read its responses.
-    * ``admission_timeout`` limits the TLS handshake and authentication, in seconds.
-    * ``stop_grace`` is how many seconds a graceful stop waits for requests that are being handled.
     """
+
+    admission_timeout = 10.0
+    """The limit on the TLS handshake and authentication, in seconds."""
+    stop_grace = 5.0
+    """How many seconds a graceful stop waits for requests that are being handled."""
 
     def __init__(
         self,
@@ -43,8 +46,6 @@ class Limits:
         max_response_bytes: int = default_of("max_response_bytes"),
         max_connections: int = default_of("max_connections"),
         idle_timeout: float = default_of("idle_timeout_ms") / 1000,
-        admission_timeout: float = 10.0,
-        stop_grace: float = 5.0,
     ) -> None:
         if not 1 <= max_frame_bytes <= _INT32_MAX:
             raise OptionError(f"the largest frame must have 1 to {_INT32_MAX} bytes, not {max_frame_bytes}")
@@ -52,20 +53,14 @@ class Limits:
             raise OptionError(f"the largest response must have 1 to {_INT32_MAX} bytes, not {max_response_bytes}")
         if max_connections < 1:
             raise OptionError(f"at least 1 connection must be allowed, not {max_connections}")
-        # The comparisons are negated so that they also reject NaN.
+        # The comparison is negated so that it also rejects NaN.
         if not idle_timeout > 0:
             raise OptionError(f"the idle timeout must be over 0 s, not {idle_timeout}")
-        if not admission_timeout > 0:
-            raise OptionError(f"the authentication timeout must be over 0 s, not {admission_timeout}")
-        if not stop_grace >= 0:
-            raise OptionError(f"the shutdown grace period cannot be negative: {stop_grace}")
 
         self.max_frame_bytes = max_frame_bytes
         self.max_response_bytes = max_response_bytes
         self.max_connections = max_connections
         self.idle_timeout = idle_timeout
-        self.admission_timeout = admission_timeout
-        self.stop_grace = stop_grace
 
     def raise_descriptor_limit(self) -> None:
         """Raise the limit of open files to fit ``max_connections``, as far as the system allows."""

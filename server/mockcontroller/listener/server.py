@@ -1,8 +1,7 @@
 """Accepts connections within the limits, serves each in a task of its own, and stops gracefully.
 
-`Server.serve` accepts connections on listeners. `Server.serve_stream` serves a single stream, for instance a memory
-stream of a test. Any exception in creating or running a session is logged here, and closes only that connection. If the
-system has no file descriptor left, accepting is tried again.
+`Server.serve` accepts connections on listeners. Any exception in creating or running a session is logged here, and
+closes only that connection. If the system has no file descriptor left, accepting is tried again.
 """
 
 from __future__ import annotations
@@ -124,30 +123,12 @@ class SessionServer(Generic[S]):
         """Stop gracefully, as `serve` explains. Any task of the same trio run may call this, and more than once."""
         self._accept_scope.cancel()
 
-    async def serve_stream(self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig) -> None:
-        """Serve one stream to its end, as if it had arrived on that listener, and close it.
-
-        ``peer`` is the client's name in logs, such as ``127.0.0.1:40123``.
-
-        At the connection limit, the oldest connection that has sent no request is evicted, or else one whose client has
-        gone. If there is none, the new stream is closed at once. Raises nothing but trio.Cancelled.
-        """
-        session = await self._admit(stream, peer, listener)
-        if session is None:
-            await trio.aclose_forcefully(stream)
-            return
-
-        async with trio.open_nursery() as background_nursery:
-            background_nursery.start_soon(self._close_idle_sessions)
-            await self._run_session(session)
-            background_nursery.cancel_scope.cancel()
-
     async def _admit(
         self,
         stream: trio.abc.Stream,
         peer: str,
         listener: ListenerConfig,
-        background_nursery: trio.Nursery | None = None,
+        background_nursery: trio.Nursery | None,
     ) -> S | None:
         """Create and register a session, or return ``None`` if that fails or a limit rejects the connection."""
         reached_limit = self._describe_reached_limit(stream)

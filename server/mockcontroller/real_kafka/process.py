@@ -11,7 +11,6 @@ import socket
 import subprocess
 import tempfile
 import time
-from collections.abc import Callable
 from pathlib import Path
 from types import TracebackType
 from typing import Any, Literal, Self
@@ -54,15 +53,6 @@ def running_nodes() -> list[RealNode]:
 def random_uuid() -> str:
     """Return a random UUID in Kafka's text form."""
     return uuids.uuid_to_text(uuids.random_uuid(random.SystemRandom()))
-
-
-def wait_until(condition: Callable[[], bool], what: str) -> None:
-    """Poll until the condition holds. Raises NodeFailedError, naming `what`, after READY_TIMEOUT_S."""
-    deadline = time.monotonic() + READY_TIMEOUT_S
-    while not condition():
-        if time.monotonic() > deadline:
-            raise NodeFailedError(f"{what}: timed out after {READY_TIMEOUT_S:.0f} s")
-        time.sleep(POLL_S)
 
 
 def reserve_port() -> int:

@@ -110,7 +110,8 @@ class DiskLog(InMemoryLog):
         self._state_lock = threading.Lock()
         """Guards the next four attributes. It is never held during I/O, so the controller's task may wait for it."""
         self._volatile: deque[_VolatileBatch] = deque()
-        self._durable_end = end_offset
+        self.durable_end = end_offset
+        """The offset after the last record that is safely on the disk."""
         self._max_written_end = end_offset
         """The offset up to which the files may hold records, including those of a running or failed flush."""
         self._pending_truncation: int | None = None
@@ -129,11 +130,6 @@ class DiskLog(InMemoryLog):
     def end_offset(self) -> int:
         """The offset that the next record will have."""
         return self._batches[-1].end_offset if self._batches else self._memory_start
-
-    @property
-    def durable_end(self) -> int:
-        """The offset after the last record that is safely on the disk."""
-        return self._durable_end
 
     @property
     def path(self) -> Path:
@@ -175,7 +171,7 @@ class DiskLog(InMemoryLog):
             if self._max_written_end > end_offset:
                 if self._pending_truncation is None or end_offset < self._pending_truncation:
                     self._pending_truncation = end_offset
-                self._durable_end = min(self._durable_end, end_offset)
+                self.durable_end = min(self.durable_end, end_offset)
 
     def fork(self, end_offset: int) -> InMemoryLog:
         """Return an empty in-memory log that starts at ``end_offset``. The earlier records may be too many to read."""
@@ -189,7 +185,7 @@ class DiskLog(InMemoryLog):
             return
         recent_batches = self._batches[-REMEMBERED_BATCHES:]
         new_memory_start = recent_batches[0].base_offset
-        if new_memory_start > self._durable_end:
+        if new_memory_start > self.durable_end:
             return
 
         for batch in self._batches[:-REMEMBERED_BATCHES]:
@@ -280,10 +276,10 @@ class DiskLog(InMemoryLog):
                 while self._volatile and id(self._volatile[0]) in written_ids:
                     self._volatile.popleft()
                 self._max_written_end = self._segments.next_offset
-                self._durable_end = self._max_written_end
+                self.durable_end = self._max_written_end
                 # The log may have been truncated during the write.
                 if self._pending_truncation is not None:
-                    self._durable_end = min(self._durable_end, self._pending_truncation)
+                    self.durable_end = min(self.durable_end, self._pending_truncation)
                 self.bytes_since_snapshot += sum(len(volatile.data) for volatile in batches)
 
     def _begin_flush(self) -> tuple[int | None, list[_VolatileBatch]]:
@@ -299,7 +295,7 @@ class DiskLog(InMemoryLog):
     def _schedule_repair(self, truncation_offset: int | None = None) -> None:
         """Make the next flush first truncate the files to the durable end, or to ``truncation_offset`` if lower."""
         with self._state_lock:
-            offsets = (truncation_offset, self._pending_truncation, self._durable_end)
+            offsets = (truncation_offset, self._pending_truncation, self.durable_end)
             self._pending_truncation = min(offset for offset in offsets if offset is not None)
 
     def _truncate_files(self, end_offset: int) -> None:

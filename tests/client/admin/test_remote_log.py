@@ -135,13 +135,10 @@ def test_only_nodes_that_fetched_recently_count_as_running() -> None:
     """3001 runs as an observer. The voter 3002 is down, and the stale 9990 is only registered."""
     nodes = "3000=4.4,3001=4.4,3002=4.4,3003=4.4"
     with running_cluster(nodes=nodes, voters="3000,3002,3003", killed=[3002], register=["9990=4.0"]) as cluster:
-        remote = read_cluster(cluster.bootstrap)
-        assert {node_id: remote.runs(node_id) for node_id in (3000, 3001, 3002, 9990)} == {
-            3000: True,
-            3001: True,
-            3002: False,
-            9990: False,
-        }
+        quorum = read_cluster(cluster.bootstrap).quorum
+        assert quorum is not None
+        assert quorum.leader_id == 3000
+        assert [node_id for node_id in (3001, 3002, 9990) if quorum.is_fetching(node_id)] == [3001]
 
 
 def test_broker_given_as_a_controller_is_rejected() -> None:

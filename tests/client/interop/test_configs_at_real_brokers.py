@@ -12,8 +12,8 @@ import re
 import pytest
 
 from kafkaproto.tools.kafka.kafka_configs import main
-from mockcontroller.real_kafka.process import wait_until
 from tests.support.commands.in_process import run
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 UNKNOWN_NODE_ID = "77"

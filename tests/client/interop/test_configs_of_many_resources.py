@@ -5,8 +5,7 @@ import pytest
 from kafkaproto.client import ConfigResourceType, ErrorCode, Resource
 from kafkaproto.client.blocking import AdminClient
 from kafkaproto.common.constants import MIN_INSYNC_REPLICAS, RECORDS_MAX
-from mockcontroller.real_kafka.process import wait_until
-from tests.support.real_kafka.nodes import RealCombined
+from tests.support.real_kafka.nodes import RealCombined, wait_until
 from tests.support.releases import NEWEST
 
 NUMERIC_CONFIGS = (

@@ -17,10 +17,9 @@ from kafkaproto.client.blocking import AdminClient
 from kafkaproto.client.observer import MetadataObserver
 from kafkaproto.client.registrations import Registrations, read_registrations
 from kafkaproto.tools.kafka import kafka_features
-from mockcontroller.real_kafka.process import wait_until
 from tests.support.commands.in_process import run
 from tests.support.real_kafka.metadata_versions import MV_3_7_IV0, MV_3_7_IV4
-from tests.support.real_kafka.nodes import RealBroker, add_stale_registration
+from tests.support.real_kafka.nodes import RealBroker, add_stale_registration, wait_until
 from tests.support.real_kafka.voters import create_voters, start_voters
 from tests.support.releases import NEWEST
 

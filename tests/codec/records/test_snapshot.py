@@ -45,7 +45,7 @@ def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
     version = KRaftVersionRecord(kraft_version=1)
     voters = VotersRecord()
     with SnapshotWriter(
-        tmp_path, end_offset=42, epoch=7, timestamp=9, last_contained_timestamp=5, kraft_version=version, voters=voters
+        tmp_path, end_offset=42, epoch=7, timestamp=9, kraft_version=version, voters=voters
     ) as snapshot:
         snapshot.append(marked, version=0)
         snapshot.append(NoOpRecord(), version=0)
@@ -53,7 +53,7 @@ def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
         assert snapshots(tmp_path) == []
     assert [path.name for path in tmp_path.iterdir()] == [SNAPSHOT_NAME]
     assert read_messages(snapshot.path) == [
-        SnapshotHeaderRecord(last_contained_log_timestamp=5),
+        SnapshotHeaderRecord(last_contained_log_timestamp=9),
         version,
         voters,
         marked,

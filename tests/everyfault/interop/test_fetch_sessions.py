@@ -7,8 +7,8 @@ import pytest
 
 from kafkaproto.kraft.binaries.java import java_environment
 from mockcontroller import every_fault
-from mockcontroller.real_kafka.process import wait_until
 from tests.everyfault.interop.delivery_commands import SERVICE_OPTIONS, build_command, list_verdicts
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.real_kafka.proxy_clients import TIMEOUT_S, build_settings, consume, list_requests, produce
 from tests.support.releases import NEWEST
 

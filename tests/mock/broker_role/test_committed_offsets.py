@@ -5,11 +5,11 @@ import pytest
 from everyfault.admin.cluster_state import Comparison, capture_state
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running_cluster
-from mockcontroller.real_kafka.process import wait_until
 from tests.mock.embedded.broker_metadata import ANY_PORT, parse_port
 from tests.support.differential.steps import View, build_broker_registration, build_heartbeat
 from tests.support.mocks.blocking_client import Client
 from tests.support.mocks.requests import create_assigned_topic, fetch, send
+from tests.support.real_kafka.nodes import wait_until
 
 MAX_METADATA_LENGTH = 4096
 """The default of offset.metadata.max.bytes, which counts characters."""

@@ -5,9 +5,9 @@ import pytest
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running_cluster
 from mockcontroller.decisions.partitions.events import BATCH_SIZE
-from mockcontroller.real_kafka.process import wait_until
 from tests.mock.embedded.broker_metadata import ANY_PORT, request_metadata
 from tests.support.mocks.requests import create_assigned_topic, reassign
+from tests.support.real_kafka.nodes import wait_until
 
 
 def wait_for_replicas(server, replicas, isr):

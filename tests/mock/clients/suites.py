@@ -19,10 +19,10 @@ from kafkaproto.messages import (
     FindCoordinatorResponse,
 )
 from kafkaproto.protocol.error_codes import ErrorCode
-from mockcontroller.real_kafka.process import reserve_port, wait_until
+from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import OF_ONE_BROKER as SINGLE_BROKER_PROPERTIES
 from tests.mock.clients.library_suites import BUILD_DIR, FranzGo, KafkaPython
-from tests.support.real_kafka.nodes import RealBroker, RealController
+from tests.support.real_kafka.nodes import RealBroker, RealController, wait_until
 from tests.support.releases import NEWEST
 
 SUITES = {"kafka-python": KafkaPython, "franz-go": FranzGo}

@@ -29,11 +29,11 @@ from kafkaproto.messages.incremental_alter_configs_request import AlterableConfi
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import running, running_cluster
-from mockcontroller.real_kafka.process import wait_until
 from tests.mock.embedded.broker_metadata import ANY_PORT, parse_port, request_metadata
 from tests.mock.storage.broker_sample import BROKER
 from tests.support.kraft.metadata_directories import write_cluster_directory
 from tests.support.mocks.blocking_client import Client
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import DEFAULT
 
 DEFAULT_NODE_ID = 3000

@@ -22,8 +22,8 @@ from kafkaproto.messages import (
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.protocol.frames import LENGTH_BYTES
 from mockcontroller import arunning, running
-from mockcontroller.real_kafka.process import wait_until
 from tests.mock.embedded.node_requests import PendingRequest, receive_error_code, unregister
+from tests.support.real_kafka.nodes import wait_until
 
 SCHEMA_SET = SchemaSet.bundled()
 TIMEOUT_S = 30.0

@@ -21,11 +21,11 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaproto.tools.runner import read_config
 from mockcontroller import MockCluster, running_cluster
 from mockcontroller.embedded.upgrade_view import UpgradeView
-from mockcontroller.real_kafka.process import wait_until
 from tests.mock.embedded.broker_metadata import parse_port, request_metadata
 from tests.support.kraft.metadata_directories import write_cluster_directory
 from tests.support.mocks.blocking_client import Client
 from tests.support.mocks.layouts import BROKER_IDS, CONTROLLER_IDS, separate_roles
+from tests.support.real_kafka.nodes import wait_until
 
 NODES = separate_roles()
 QUICK = {"broker_session_timeout_ms": 50, "controller_quorum_fetch_timeout_ms": 50, "controller_socket_timeout_ms": 500}

@@ -14,6 +14,7 @@ from mockcontroller.listener.server import OpenListener, Server, open_listeners
 from mockcontroller.options.listener_config import ListenerConfig
 from tests.mock.listener.inputs import iter_pieces
 from tests.mock.listener.stand_ins import StandIn
+from tests.support.mocks.single_streams import serve_stream
 
 ANY_LOOPBACK_PORT = Address("127.0.0.1", 0)
 CONTROLLER = ListenerConfig("CONTROLLER", "controller", ANY_LOOPBACK_PORT)
@@ -88,7 +89,7 @@ async def open_client(
     client = Client(client_side, RecordingStream(server_side))
 
     async def serve() -> None:
-        await server.serve_stream(client.served, PEER_NAME, CONTROLLER)
+        await serve_stream(server, client.served, PEER_NAME, CONTROLLER)
         client.ended.set()
 
     async with trio.open_nursery() as nursery:

@@ -67,7 +67,6 @@ async def test_oldest_silent_client_is_evicted_at_the_limit(nursery: trio.Nurser
         {"max_connections": 0},
         {"idle_timeout": 0},
         {"idle_timeout": float("nan")},
-        {"stop_grace": -1},
     ],
 )
 def test_invalid_limits_are_rejected(options: dict[str, float]) -> None:

@@ -10,7 +10,6 @@ import pytest
 import trio
 import trio.testing
 
-from mockcontroller.listener.limits import Limits
 from mockcontroller.listener.server import Server, open_listeners
 from tests.mock.listener.clients import ANY_LOOPBACK_PORT, connect, expect, receive_rest, start_serving, wrap_listeners
 from tests.mock.listener.exchanges import DESCRIBE_CLUSTER
@@ -79,7 +78,7 @@ async def test_closing_connections_disconnects_one_kind_of_listener_and_keeps_se
 async def test_graceful_stop_ends_in_bounded_time(autojump_clock: trio.testing.MockClock) -> None:
     controller = StandIn()
     controller.held[HELD_ID] = trio.Event()
-    server = Server(controller, limits=Limits(stop_grace=5))
+    server = Server(controller)
     client_side, server_side = trio.testing.memory_stream_pair()
     listener = MemoryListener(server_side)
     async with trio.open_nursery() as nursery:

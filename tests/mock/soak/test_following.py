@@ -15,9 +15,10 @@ import pytest
 
 from kafkaproto.protocol.api_keys import ApiKey
 from mockcontroller import MockCluster, MockController, running, running_cluster
-from mockcontroller.real_kafka.process import reserve_port, wait_until
+from mockcontroller.real_kafka.process import reserve_port
 from mockcontroller.real_kafka.quorum_member import JoiningNode, join_mock
 from mockcontroller.state.raft import NO_LEADER
+from tests.support.real_kafka.nodes import wait_until
 from tests.support.releases import NEWEST
 
 FOLLOWER_APIS = {ApiKey.FETCH, ApiKey.BROKER_HEARTBEAT}

@@ -21,12 +21,11 @@ from kafkaproto.common.constants import METADATA_TOPIC
 from kafkaproto.kraft.binaries.distribution import parse_version
 from kafkaproto.messages import DescribeQuorumRequest, DescribeQuorumResponse
 from kafkaproto.messages.describe_quorum_request import PartitionData, TopicData
-from mockcontroller.real_kafka.process import wait_until
 from mockcontroller.real_kafka.quorum_member import JoiningNode, find_quorum, send_request
 from tests.support.mocks.controller_process import MockProcess
 from tests.support.real_kafka.broker_clients import BrokerClients, collect_log_warnings, use_broker
 from tests.support.real_kafka.kafka_frames import leads_quorum
-from tests.support.real_kafka.nodes import RealController
+from tests.support.real_kafka.nodes import RealController, wait_until
 from tests.support.releases import NEWEST, VERSIONS_SINCE_4_0
 
 pytestmark = pytest.mark.soak_only

@@ -13,7 +13,8 @@ The names that tests need from `mockcontroller.real_kafka.process` and `kafka_fr
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, Sequence
+import time
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Literal
@@ -21,13 +22,14 @@ from typing import Literal
 from mockcontroller import MockController
 from mockcontroller.real_kafka.process import (
     CLUSTER_ID,
+    POLL_S,
+    READY_TIMEOUT_S,
     NodeFailedError,
     PortTakenError,
     RealNode,
     random_uuid,
     reserve_port,
     running_nodes,
-    wait_until,
 )
 
 from .kafka_frames import (
@@ -75,6 +77,15 @@ FEATURES_OF_4_0: Mapping[str, tuple[int, int]] = {
 
 _READY = ""
 """The result of `RealNode.readiness` for a ready node. Any other result is the reason why the node is not ready."""
+
+
+def wait_until(condition: Callable[[], bool], what: str) -> None:
+    """Poll until the condition holds. Raises NodeFailedError, naming `what`, after READY_TIMEOUT_S."""
+    deadline = time.monotonic() + READY_TIMEOUT_S
+    while not condition():
+        if time.monotonic() > deadline:
+            raise NodeFailedError(f"{what}: timed out after {READY_TIMEOUT_S:.0f} s")
+        time.sleep(POLL_S)
 
 
 def add_stale_registration(

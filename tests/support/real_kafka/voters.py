@@ -1,7 +1,7 @@
 """Starts real voters with files that ``real_nodes`` cannot have, such as those of TLS or of releases before 3.9."""
 
-from mockcontroller.real_kafka.process import random_uuid, reserve_port, wait_until
-from tests.support.real_kafka.nodes import RealController, Voter
+from mockcontroller.real_kafka.process import random_uuid, reserve_port
+from tests.support.real_kafka.nodes import RealController, Voter, wait_until
 
 _VOTER_STOP_TIMEOUT_S = 1.0
 """The last voters to stop would otherwise wait 5 s to hand leadership over to a majority that no longer exists."""

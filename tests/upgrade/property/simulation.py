@@ -27,6 +27,7 @@ from mockcontroller.options.node import NodeConfig, StaleRegistration
 from mockcontroller.state.broker_state import BrokerState
 from mockcontroller.state.raft import Raft
 from tests.support.mocks.controller_harness import NOW_S
+from tests.support.mocks.single_streams import serve_stream
 from tests.upgrade.property.specs import ClusterSpec, Condition, NodeSpec
 
 CLUSTER_ID = "zbYBjy6jQsecZuWVTQWD4g"
@@ -125,7 +126,7 @@ class SimulatedCluster:
             for listener in process.controller.state.listeners:
                 if listener.listen == (host, port) and not is_hidden:
                     client, served = trio.testing.memory_stream_pair()
-                    process.nursery.start_soon(process.server.serve_stream, served, CLIENT_ADDRESS, listener)
+                    process.nursery.start_soon(serve_stream, process.server, served, CLIENT_ADDRESS, listener)
                     return client
         if self.spec.drops_packets:
             await trio.sleep_forever()
