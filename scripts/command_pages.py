@@ -19,15 +19,27 @@ from everyfault.command.parser import describe_mock_defaults
 from kafkaproto.tools.inspect.command_completion import build_parsers, find_subparsers
 from kafkaupgrade.text.phrases import capitalize
 from mockcontroller.command.process import PROGRAM as MOCK_PROGRAM
-from mockcontroller.options.faults import format_parameter_help
 from mockcontroller.options.table import GROUPS, OPTIONS, Option, Scope
-from scripts.pages import MARKER, REFERENCE, render_table
+from scripts.pages import MARKER, REFERENCE
 
 _UNLISTED_ACTIONS = (argparse._HelpAction, argparse._SubParsersAction)
-_FIRST_WORD = re.compile(r"[a-z]+(?=[ ,;]|'s |$)")
+_FIRST_WORD = re.compile(r"[a-z]+(?=[ ,;]|'s? |$)")
 """An ordinary word, as opposed to a name such as ``broker.rack``."""
 _MARKUP = re.compile(r"[\\`*<\[]|(?<![^\W_])_|_(?![^\W_])")
 """The characters that Markdown would interpret. An underscore within a word is not one of them."""
+_HARMFUL_CHANGES = "[the checks for harmful changes](../tools.md#harmful-changes)"
+_TOPICS_FOUND_ELSEWHERE = {
+    "fault parameters, as in": "[the parameters of a fault](../faults.md#parameters)",
+    "output:\n  Once clients can connect": "[the ready line](../mock.md#ready-line)",
+    "controller registrations:": "[the states of a registration](kafka-cluster.md#kafka-cluster-unregister-controller)",
+    "with Kafka's own software alone": "[how Kafka alone can do this](../decommissioning.md#with-kafkas-own-software)",
+    "examples:\n  kafkaproto explain": "the examples under each subcommand",
+    "Nothing is sent if the broker": _HARMFUL_CHANGES,
+    "Nothing is sent in these cases": _HARMFUL_CHANGES,
+    "Enabling eligible.leader.replicas.version": _HARMFUL_CHANGES,
+    "kraft.version=1 makes a static quorum": _HARMFUL_CHANGES,
+}
+"""The reference that replaces a paragraph of a command's notes, by the start of that paragraph."""
 
 
 def render_command_pages() -> dict[Path, str]:
@@ -52,14 +64,19 @@ def _render_command(
     """Yield the Markdown blocks of a command and its subcommands.
 
     ``programs`` have pages of their own. ``invocation`` replaces the name in the usage line. ``described`` gathers
-    the command under which the page first describes each option, by the option's form and help.
+    the command under which the page first describes each option, by the option's form and help, and likewise each
+    paragraph of its texts.
     """
     # A parser may complete its texts only when it formats them.
     parser.format_help()
     invocation = invocation or name
     heading = "#" * len(name.split())
     yield f"{heading} {name}"
-    yield from _render_text(parser.description or summary)
+    description = parser.description or capitalize(summary) + "."
+    # A subcommand's help repeats the exit codes at the top of the page.
+    for paragraph in _split_paragraphs(description):
+        if described.setdefault(("description", paragraph), name) == name:
+            yield from _render_text(paragraph)
     yield f"```text\n{_format_usage(name, invocation, parser)}\n```"
     if name == MOCK_PROGRAM:
         yield from _render_overview(parser)
@@ -70,7 +87,7 @@ def _render_command(
         yield from _render_text(describe_mock_defaults())
     if parser.epilog:
         yield f"{heading}# Notes"
-        yield from _render_notes(parser.epilog)
+        yield from _render_notes(name, parser.epilog, described)
 
     subparsers = find_subparsers(parser)
     if subparsers is None:
@@ -93,20 +110,31 @@ def _render_command(
 
 def _render_text(text: str) -> Iterator[str]:
     """Yield the paragraphs of a help text. Indented lines are examples or tables, so they keep their layout."""
-    for paragraph in filter(None, text.strip("\n").split("\n\n")):
+    for paragraph in _split_paragraphs(text):
         if any(line.startswith(" ") for line in paragraph.splitlines()):
             yield f"```text\n{textwrap.dedent(paragraph)}\n```"
         else:
             yield _escape(paragraph)
 
 
-def _render_notes(epilog: str) -> Iterator[str]:
-    """Yield the text after a command's options. The parameters of faults get a link, since another page has them."""
-    before, parameters, after = epilog.partition(format_parameter_help())
-    yield from _render_text(before)
-    if parameters:
-        yield "`--help` also lists [the parameters of a fault](../faults.md#parameters)."
-    yield from _render_text(after)
+def _split_paragraphs(text: str) -> list[str]:
+    return list(filter(None, text.strip("\n").split("\n\n")))
+
+
+def _render_notes(name: str, epilog: str, described: dict[tuple[str, str], str]) -> Iterator[str]:
+    """Yield the text after a command's options. A paragraph whose topic stands elsewhere gets only a link."""
+    links = []
+    for paragraph in _split_paragraphs(epilog):
+        first_command = described.setdefault(("notes", paragraph), name)
+        link = next((link for start, link in _TOPICS_FOUND_ELSEWHERE.items() if paragraph.startswith(start)), None)
+        if link:
+            links.append(link)
+        elif first_command != name:
+            links.append(_link_heading(f"the notes of {first_command}", first_command))
+        else:
+            yield from _render_text(paragraph)
+    if links:
+        yield f"See also {' and '.join(dict.fromkeys(links))}."
 
 
 def _format_usage(name: str, invocation: str, parser: argparse.ArgumentParser) -> str:
@@ -125,17 +153,13 @@ def _format_usage(name: str, invocation: str, parser: argparse.ArgumentParser) -
 
 
 def _render_overview(parser: argparse.ArgumentParser) -> Iterator[str]:
-    """Yield a table that links to each of the mock's options, with a row for each group."""
-    rows = []
-    for group in parser._action_groups:
-        actions = [action for action in group._group_actions if _is_listed(action) and action.dest in OPTIONS]
-        links = [_link_heading(f"`{OPTIONS[action.dest].flag}`", _format_form(action)) for action in actions]
-        if links:
-            rows.append((capitalize(group.title or ""), ", ".join(links)))
+    """Yield links to the groups of the mock's options, and what holds for all of those options."""
+    groups = [group for group in parser._action_groups if any(map(_is_listed, group._group_actions))]
+    titles = [capitalize(group.title or "") for group in groups]
     yield "## Overview"
-    yield render_table(("Group", "Options"), rows).strip()
+    yield "The options have these groups: " + ", ".join(_link_heading(title, title) for title in titles) + "."
     yield (
-        "The options are also keywords of `running`, `running_cluster` and the pytest fixtures, with `_` in place "
+        "Most options are also keywords of `running`, `running_cluster` and the pytest fixtures, with `_` in place "
         "of `-`.\nThere, `--from` is `from_`, and `listen` defaults to a free port."
     )
     yield (
@@ -225,7 +249,7 @@ def _describe_scope(option: Option) -> Iterator[str]:
     if option.scope is Scope.PROCESS:
         yield "Only on the command line."
     elif option.scope is Scope.NODE:
-        yield "With `--nodes`, set it there for each node."
+        yield "For several nodes, set it in `--nodes`."
     elif option.in_nodes:
         yield "`--nodes` can set it per node."
 

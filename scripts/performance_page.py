@@ -92,9 +92,14 @@ def _render_large_cluster(rows: Sequence[_Row]) -> str:
     # The time to load the cluster has no row of its own, but is the baseline of several.
     loading = _select(rows, against="loading")[0]
     lines = [["Loading the cluster", _format_quantity(loading, "yardstick"), ""]]
+    waits = [row for row in rows if row["what"].startswith("longest wait")]
     for row in rows:
+        if row in waits:
+            continue
         smaller = "" if row["against"] == "loading" else _format_quantity(row, "yardstick")
         lines.append([_name_job(row), _format_quantity(row, "own"), smaller])
+    longest = max(waits, key=lambda row: row["own"])
+    lines.append([f"Longest wait of another client, in {len(waits)} jobs", _format_quantity(longest, "own"), ""])
     return render_table(["Job", "Time", "Time with 20,000 partitions"], lines)
 
 
@@ -122,7 +127,7 @@ def _name_job(row: _Row) -> str:
         return _describe_load(row["case"])
     title = _JOB_TITLES.get(row["case"], str(row["what"]))
     # The other titles begin with the name of a command, function or API.
-    return title[0].upper() + title[1:] if title.startswith(("a ", "longest ")) else title
+    return title[0].upper() + title[1:] if title.startswith("a ") else title
 
 
 def _describe_load(case: str) -> str:

@@ -62,8 +62,10 @@ def add_encode(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--file", type=Path, metavar="FILE", help="read the JSON from this file")
     parser.add_argument("--frame", action="store_true", help="the whole frame of a request or a response")
-    parser.add_argument("--correlation-id", type=int, default=0, metavar="N", help="of the frame (%(default)s)")
-    parser.add_argument("--client-id", metavar="TEXT", help="of a request's frame (null)")
+    parser.add_argument(
+        "--correlation-id", type=int, default=0, metavar="N", help="the frame's correlation id; default: %(default)s"
+    )
+    parser.add_argument("--client-id", metavar="TEXT", help="a request frame's client id; default: null")
     output_forms = parser.add_mutually_exclusive_group()
     output_forms.add_argument(
         "--hex", dest="form", action="store_const", const="hex", help="hexadecimal digits (default)"

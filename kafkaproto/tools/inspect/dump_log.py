@@ -57,7 +57,7 @@ def build_parser() -> argparse.ArgumentParser:
     )
     parser.add_argument("paths", nargs="*", type=Path, metavar="FILE", help="a file, or a partition's directory")
     parser.add_argument(
-        "--files", action="append", default=[], metavar="FILE,...", help="the same, as kafka-dump-log takes them"
+        "--files", action="append", default=[], metavar="FILE,...", help="the files, as kafka-dump-log takes them"
     )
     add_format(parser, json_is="one object a line")
 

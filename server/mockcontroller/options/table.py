@@ -402,7 +402,7 @@ GROUPS: Mapping[str, tuple[Option, ...]] = {
             "from_", "DIR",
             "start with a copy of a cluster's metadata; it is kept in memory or in a new --data-dir. DIR is the log "
             f"directory of a controller or broker of 3.3 to {RELEASES[-1]}, running or not, its parent, "
-            "a tar or zip archive of it, or a single snapshot; it is only read. "
+            "a tar or zip archive of it that includes meta.properties, or a single snapshot; it is only read. "
             "The cluster id, features and a dynamic quorum's voters come "
             "from the copy. --node-id defaults to the directory's node if that is a voter, else to the last leader; "
             "an id unknown to the cluster replaces all voters. --release defaults to the newest that supports the "

@@ -54,11 +54,11 @@ def test_page_of_every_fault_links_to_the_options_of_the_mock_instead_of_repeati
     assert "--guards" not in page
 
 
-def test_overview_of_the_mock_links_to_each_of_its_options():
+def test_overview_of_the_mock_links_to_each_group_of_options():
     page = (ROOT / "docs/reference/commands/mock-controller.md").read_text("utf-8")
     own_part, _, _ = page.partition("\n## mock-controller ")
 
-    linked_flags = re.findall(r"\[`(--[\w-]+)`\]\(#", own_part)
+    linked_groups = re.findall(r"\[([^]]+)\]\(#", own_part)
 
-    assert linked_flags
-    assert linked_flags == re.findall(r"^### `(--[\w-]+)", own_part, re.MULTILINE)
+    assert linked_groups
+    assert linked_groups == re.findall(r"^## (.+)\n\n### ", own_part, re.MULTILINE)

@@ -80,7 +80,7 @@ def _add_approval_options(group: argparse._ActionsContainer) -> None:
         metavar="NAME",
         action="append",
         default=[],
-        help=f"{ACCEPT_FORMS}; a run that lacks one prints it",
+        help=f"one of {ACCEPT_FORMS}; a run that lacks one prints it",
     )
 
 

@@ -58,7 +58,7 @@ def _add_cluster_options(parser: argparse.ArgumentParser, *, directory: bool) ->
             metavar="DIR",
             type=Path,
             help="instead of a running cluster, the metadata directory of a controller: the one that holds "
-            "__cluster_metadata-0, a copy or archive of it, or a snapshot",
+            "__cluster_metadata-0, a copy of it, an archive that includes its meta.properties, or a snapshot",
         )
     parser.set_defaults(source=None)
     add_client_options(parser)
