@@ -14,7 +14,7 @@ from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.errors import DirectoryError
 from mockcontroller.node.plan import Plan
 from tests.support.kraft.metadata_directories import CLUSTER_ID, write_cluster_directory
-from tests.support.programs import require_gnu_tar
+from tests.support.programs import require_gnu_tar, require_program
 from tests.support.user_files.samples import save
 
 REGISTERED_IDS = [1, 2, 3, 9990, 9991]
@@ -84,11 +84,11 @@ def test_archive_of_gnu_tar_is_loaded(data_directory, tmp_path, command):
     assert load_and_verify(pack_with_shell(command, tmp_path)) == CLUSTER_ID
 
 
-@pytest.mark.skipif(not shutil.which("zip"), reason="zip is not installed")
 @pytest.mark.parametrize(
     "command", ["zip -qr - tree", "zip -qr -fz a.zip tree; cat a.zip", "echo backup | zip -qrz a.zip tree; cat a.zip"]
 )
 def test_archive_of_the_program_zip_is_loaded(data_directory, tmp_path, command):
+    require_program("zip")
     assert load_and_verify(pack_with_shell(command, tmp_path)) == CLUSTER_ID
 
 
