@@ -8,7 +8,7 @@ KERBEROS_READY := $(VENV)/.kerberos-ready
 MIN     := 3.11
 LISTEN  ?= 127.0.0.1:9093
 SERVE   ?= --listen $(LISTEN) --register 9990=4.0
-TESTS   ?=
+TESTS   :=
 AREA    :=
 MARKERS :=
 BENCH   ?=
@@ -109,12 +109,12 @@ run_tests = $(BIN)/pytest $(or $(TESTS),$(SHARED) -m "$(or $(MARKERS),$(1))" $(A
 test: setup ## run the quick tests, with a fixed seed (AREA=mock runs one directory of tests/, or TESTS="paths or options" any tests)
 	$(call run_tests,not extended)
 
-test-extended: $(KERBEROS_READY) ## run the slow tests, and those with real nodes, other languages and the browser (AREA, TESTS)
+test-extended: $(KERBEROS_READY) ## run the slow tests, and those with real nodes, other languages and the browser (AREA or TESTS)
 	$(call run_tests,extended and not soak_only)
 
 # Where CI is true, a test that lacks Java or another program fails instead of being skipped.
-soak: setup ## run the randomized tests at full size on a new seed, and the longest tests (AREA, TESTS)
-	CI=true PYTEST_TIMEOUT=0 KAFKAPROTO_ROUNDS=$${KAFKAPROTO_ROUNDS:-20} \
+soak: setup ## run the randomized tests at full size on a new seed, and the longest tests (AREA or TESTS)
+	@CI=true PYTEST_TIMEOUT=0 KAFKAPROTO_ROUNDS=$${KAFKAPROTO_ROUNDS:-20} \
 		KAFKAPROTO_SEED=$${KAFKAPROTO_SEED:-$$($(BIN)/python -c 'import random; print(random.getrandbits(32))')} \
 		$(call run_tests,soak) -rfEsP
 
@@ -153,11 +153,11 @@ bench: setup ## run the benchmarks, into build/bench.json (BENCH="options" as --
 	@mkdir -p build
 	$(BIN)/python -m tests.bench --json $(FIGURES) $(BENCH)
 
-# Only the command line counts, since an environment may have NAME for other reasons. The value reaches the runner as text.
-argument = $(if $(filter command line,$(origin $(1))),'$(subst ','\'',$(value $(1)))')
+# $(call argument,OPTION,VARIABLE). Only the command line counts, since an environment may have NAME for other reasons.
+argument = $(if $(filter command line,$(origin $(2))),'$(1)=$(subst ','\'',$(value $(2)))')
 
-long: setup ## list the programs that publish results or take hours, or run or resume one (NAME=name, ENTRIES="arguments")
-	@exec $(BIN)/python -m scripts.long_forms $(call argument,NAME) $(call argument,ENTRIES)
+long: setup ## list the programs that publish results or take hours, or run one (NAME=name, ENTRIES="arguments")
+	@exec $(BIN)/python -m scripts.long_forms $(call argument,--name,NAME) $(call argument,--entries,ENTRIES)
 
 docs: setup ## write the documentation as a site, build/site/index.html
 	@[ ! scripts/site/requirements.txt -nt $(SPHINX) ] || rm -rf $(SPHINX)

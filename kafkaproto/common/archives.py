@@ -178,6 +178,6 @@ def check_zip_bounds(archive: zipfile.ZipFile, path: Path) -> None:
     member_count, comment_bytes = _ZIP_END_RECORD.unpack_from(end)
     # For a number that does not fit, a writer stores the largest one, or only the lower bits.
     if member_count not in (_MAX_UINT16, len(entries) & _MAX_UINT16):
-        raise ArchiveBoundsError("its end marker has another number of members")
+        raise ArchiveBoundsError("it lists fewer or more members than its end marker counts")
     if any(end[_ZIP_END_RECORD.size + comment_bytes :]):
         raise ArchiveBoundsError(_DATA_AFTER_END)

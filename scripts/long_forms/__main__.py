@@ -1,4 +1,4 @@
-"""``python -m scripts.long_forms [NAME [ENTRIES]]``, as ``make long`` runs it."""
+"""``python -m scripts.long_forms [--name=NAME] [--entries=ARGUMENTS]``, as ``make long`` runs it."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""Lists the long forms, or runs one of them so that the same command resumes it after an interruption."""
+"""Lists the long forms, or runs one of them and keeps the results of its parts until it has ended."""
 
 from __future__ import annotations
 
@@ -21,10 +21,9 @@ def main(arguments: Sequence[str], table: Sequence[Form], root: Path) -> int:
     """Run the form that the arguments name in the checkout ``root``, and return its exit code."""
     forms = {form.name: form for form in table}
     parser = argparse.ArgumentParser(prog="make long")
-    parser.add_argument("name", metavar="NAME", nargs="?", choices=forms)
-    parser.add_argument("entries", metavar="ENTRIES", nargs="?", type=shlex.split, default=[])
-    # ENTRIES may begin with an option of the form, such as --help.
-    options = parser.parse_args(["--", *arguments] if arguments else [])
+    parser.add_argument("--name", choices=forms)
+    parser.add_argument("--entries", type=shlex.split, default=[])
+    options = parser.parse_args(arguments)
     if options.name is None:
         print(*map(_describe_form, table), 'Run one with: make long NAME=name [ENTRIES="arguments"]', sep="\n\n")
         return 0
@@ -61,7 +60,9 @@ def _run_form(form: Form, entries: Sequence[str], root: Path, directory: Path) -
     signal.signal(signal.SIGTERM, lambda *_: process.send_signal(signal.SIGINT))
     exit_code = process.wait()
     if exit_code == INTERRUPTED or exit_code < 0:
-        print("make long: interrupted; repeat the command to resume", file=sys.stderr)
+        print(f"make long: interrupted; {form.after_interruption}", file=sys.stderr)
         return INTERRUPTED
     parts_path.unlink(missing_ok=True)
+    if form.page:
+        print(f"make long: run make generate, and review the changes to {form.page}")
     return exit_code

@@ -17,6 +17,7 @@ class Form:
     needs: tuple[Need, ...] = ()
     duration: str = ""
     """How long it takes on two cores, without ``ENTRIES``."""
+    after_interruption: str = "repeat the command to resume"
     is_timed: bool = False
     """Whether it judges or publishes times, which other work on the machine would distort."""
     page: str | None = None
@@ -25,6 +26,7 @@ class Form:
     """A committed file that it rewrites instead of the page. ``make generate`` writes the page from that file."""
 
 
+_STARTS_OVER = "the next run starts over"
 _ALL_CLIENTS = (*KAFKA, GO, *NODE, require_program("cargo"))
 
 FORMS = (
@@ -34,6 +36,7 @@ FORMS = (
         module="tests.mock.clients",
         needs=_ALL_CLIENTS,
         duration="a quarter of an hour",
+        after_interruption=_STARTS_OVER,
         page="docs/reference/clients.md",
     ),
     Form(
@@ -42,6 +45,7 @@ FORMS = (
         module="tests.interop.operator_times",
         needs=KAFKA,
         duration="half an hour",
+        after_interruption=_STARTS_OVER,
         is_timed=True,
     ),
     Form(
@@ -50,6 +54,7 @@ FORMS = (
         module="tests.upgrade.real_clusters",
         needs=(*KAFKA, GO, require_program("dumpcap")),
         duration="three hours with --jobs 2",
+        after_interruption="add --resume to ENTRIES, or the next run deletes the results so far",
     ),
     Form(
         name="failure-points",
@@ -57,6 +62,7 @@ FORMS = (
         module="tests.everyfault.long_forms.failure_points",
         needs=_ALL_CLIENTS,
         duration="20 minutes",
+        after_interruption=_STARTS_OVER,
         page="docs/dev/client-fault-results.md",
     ),
     Form(

@@ -1,8 +1,6 @@
-"""Runs the tests of the example operator on the mock and on real nodes, and prints the time on each side.
+"""Runs the tests of the example operator on the mock and on real nodes, and prints the time on each side."""
 
-The arguments are the releases, such as ``4.4 3.9``.
-"""
-
+import argparse
 import os
 import subprocess
 import sys
@@ -26,8 +24,10 @@ def run_example(release, *options):
 
 
 def main():
+    parser = argparse.ArgumentParser(prog="python -m tests.interop.operator_times", description=__doc__)
+    parser.add_argument("releases", nargs="*", default=[NEWEST_RELEASE, "4.2", "3.9"], help="default: %(default)s")
     exit_code = 0
-    for release in sys.argv[1:] or (NEWEST_RELEASE, "4.2", "3.9"):
+    for release in parser.parse_args().releases:
         has_mock_passed, mock_times = run_example(release)
         has_kafka_passed, kafka_times = run_example(release, "--real-nodes")
         names = mock_times.keys() & kafka_times.keys()

@@ -22,6 +22,8 @@ from mockcontroller.real_kafka.tools import KafkaTools
 from tests.support.real_kafka.nodes import RealController
 from tests.support.releases import NEWEST, list_tested_versions
 
+pytestmark = pytest.mark.soak
+
 OLDEST = "3.7.2"
 LOADED_FROM_ARCHIVE = " kafka.server.KafkaConfig source: shared objects file (top)"
 """The JVM's log line for a Kafka class that came from the archive."""

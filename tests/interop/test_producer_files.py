@@ -20,6 +20,8 @@ from tests.support.real_kafka.resident_tools import resident_tools
 from tests.support.releases import NEWEST
 from tests.support.seeding import ROUNDS, SEED
 
+pytestmark = pytest.mark.soak
+
 ENTRY_COUNT = 200 * ROUNDS
 DAMAGED_COPIES = 60 * ROUNDS
 TRUNCATED_INDEX_ERROR = "an entry of 34 bytes"

@@ -28,7 +28,8 @@ FILES = {
         ("debian and not extended", ["test_parser"]),
     ],
 )
-def test_each_tier_selects_its_tests(pytester, expression, names):
+def test_each_tier_selects_its_tests(pytester, monkeypatch, expression, names):
+    monkeypatch.setattr(tiers, "IS_SOAK", expression == "soak")
     pytester.makepyfile(**{name: f"import pytest\n{text}" for name, text in FILES.items()})
     pytester.makeini("[pytest]\nmarkers =\n extended\n quick\n core\n debian\n soak\n soak_only")
 

@@ -7,6 +7,8 @@ import re
 
 import pytest
 
+from tests.support.seeding import IS_SOAK, ROUNDS, SEED
+
 _QUICK = "not extended"
 _BACK_ENDS = ("pure", "sanitized")
 MARKERS_BY_DIRECTORY = {
@@ -43,6 +45,10 @@ def pytest_xdist_auto_num_workers(config):
     return processor_count + 1 if config.getoption("markexpr") == _QUICK else processor_count
 
 
+def pytest_report_header():
+    return f"KAFKAPROTO_SEED={SEED} KAFKAPROTO_ROUNDS={ROUNDS}"
+
+
 def pytest_ignore_collect(collection_path, config):
     """Save the time that importing a module takes, if none of its tests can have the selected marker."""
     if not collection_path.match("test_*.py"):
@@ -67,5 +73,6 @@ def pytest_itemcollected(item):
         names.append("extended")
     if item.get_closest_marker("soak_only"):
         names += ["extended", "soak"]
+        item.add_marker(pytest.mark.skipif(not IS_SOAK, reason="it takes many minutes, so only make soak runs it"))
     for name in names:
         item.add_marker(name)

@@ -5,6 +5,7 @@ Only regular files with Kafka's file names are written, and never to a path that
 
 from __future__ import annotations
 
+import gzip
 import re
 import shutil
 import tempfile
@@ -72,7 +73,7 @@ class Unpacked:
             self.remove()
             if isinstance(error, ArchiveBoundsError):
                 raise DirectoryError(source, f"is not one whole archive, since {error}; {_REPACK}") from None
-            if isinstance(error, DAMAGE_ERRORS):
+            if isinstance(error, (*DAMAGE_ERRORS, gzip.BadGzipFile)):
                 raise DirectoryError(source, f"damaged, truncated or encrypted archive: {error}") from None
             raise
 

@@ -18,7 +18,7 @@ PROGRAM = DRIVERS_DIRECTORY / "KafkaDefects.java"
 DOCUMENTED_RELEASE = "4.4.0"
 # A row has its case in the first cell, and the output in the third.
 OUTPUTS = dict(re.findall(r"^\| `([a-z-]+)` \|[^|]+\| `([^`]+)` \|", PAGE, re.MULTILINE))
-SHORT_FORM_CASES = ["offline-directory"]
+FEW_CASES = ["offline-directory"]
 """Each case starts its own nodes, so only ``make soak`` runs them all."""
 
 
@@ -26,7 +26,7 @@ def test_program_has_exactly_the_cases_of_the_page() -> None:
     assert set(OUTPUTS) == set(re.findall(r'cases\.put\("(.+?)"', PROGRAM.read_text("utf-8")))
 
 
-@pytest.mark.parametrize("case", OUTPUTS if ROUNDS > 1 else SHORT_FORM_CASES)
+@pytest.mark.parametrize("case", OUTPUTS if ROUNDS > 1 else FEW_CASES)
 def test_case_prints_the_documented_output(case: str, kafka_tools: GetKafkaTools, tmp_path: Path) -> None:
     tools = kafka_tools(DOCUMENTED_RELEASE)
     command = [tools.java, f"-Djava.io.tmpdir={tmp_path}", "-cp", tools.distribution.classpath, PROGRAM, case]

@@ -86,9 +86,9 @@ def test_mock_broker_offers_the_new_release(source):
 
 
 def test_long_tests_run_the_new_release(source):
-    listing = source.run("make", "--assume-old=setup", "long", f"BIN={BIN}")
+    program = "from tests.support import releases; releases.IS_SOAK = True; print(*releases.list_tested_versions(None))"
 
-    assert f"RELEASES='{NEXT} " in listing
+    assert source.run(sys.executable, "-c", program).startswith(f"{NEXT} ")
 
 
 def test_key_94_has_the_messages_of_kip_1312(source):

@@ -53,8 +53,8 @@ class Project:
         (root / "program.py").write_text(PROGRAM)
         subprocess.run(["git", "init", "--quiet"], cwd=root, env={"PATH": os.environ["PATH"]}, check=True)
 
-    def start(self, *arguments):
-        command = [sys.executable, "-m", __name__, *arguments]
+    def start(self, name, entries):
+        command = [sys.executable, "-m", __name__, f"--name={name}", f"--entries={entries}"]
         environment = {"PATH": os.environ["PATH"], "PYTHONPATH": str(ROOT)}
         return subprocess.Popen(
             command, cwd=self.root, env=environment, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True

@@ -15,11 +15,11 @@ from tests.upgrade.property.runner import list_cluster_numbers, verify_clusters
 
 FAILURES = list(Failure)
 FIRST_MAX_NODES = 3
-"""The limit for the first cluster of each failure, which keeps the short form quick."""
+"""The limit for the first cluster of each failure, which keeps a run of few clusters quick."""
 
 
 def assign_clusters():
-    """Return the cluster numbers by failure. The failures take turns, so that even the short form has each."""
+    """Return the cluster numbers by failure. The failures take turns, so that even a run of few clusters has each."""
     numbers_by_failure = {}
     for number in list_cluster_numbers(len(FAILURES), soak_count=200):
         failure = FAILURES[number % len(FAILURES)]

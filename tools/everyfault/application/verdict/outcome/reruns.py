@@ -55,7 +55,7 @@ def needs_rerun(case: Case, ledger: Ledger, baseline: Baseline) -> bool:
     # The application has hung, which is wrong already.
     if exit_code is None:
         return False
-    # A failure is wrong already too. Under an endless fault it is right, but must not hide a loss.
+    # A non-zero exit code already makes the case wrong, unless the fault is endless.
     if exit_code != 0 and not has_endless_fault(case, ledger):
         return False
     if exit_code == 0 and _has_had_its_restart(ledger, baseline):
@@ -99,7 +99,7 @@ def list_rewritten_losses(ledger: Ledger, baseline: Baseline) -> set[str]:
     # A JVM exits with 0 once an error has ended its last thread, and a service is then restarted in production too.
     if baseline.settings.service and earlier.stop is None:
         return set()
-    # A group member has only ended early if it has left input for the next process, and has given up no write.
+    # A group member was not done if it left input unread, and gave up no write.
     is_group_member = bool(baseline.apis & CONSUMER_APIS)
     if is_group_member and earlier.has_unread_records and not earlier.has_failed_write:
         return set()
