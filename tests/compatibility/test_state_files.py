@@ -13,7 +13,7 @@ from tests.compatibility import loss_states
 from tests.compatibility.recordings import find_differences
 from tests.compatibility.state_files import resume
 
-pytestmark = pytest.mark.extended
+pytestmark = [pytest.mark.extended, pytest.mark.core]
 
 
 STAGES = {

@@ -147,6 +147,8 @@ def test_values_of_an_exchange_match_its_bytes(exchange):
             MetadataRecordType(UPSTREAM).check_encoding(UPSTREAM.schema(record["name"]).api_key, record)
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @with_each_exchange
 def test_mock_options_of_an_exchange_reproduce_its_responses_and_records(exchange):
     with MockProcess(*exchange["mockOptions"], "--control", "127.0.0.1:0") as mock:

@@ -143,7 +143,6 @@ def file_paths(tmp_path):
     return {name: str(tmp_path / name) for name in PARTITION_FILES}
 
 
-@pytest.mark.core
 def test_admin_tool_output_matches_real_brokers(kafka_tools, tmp_path, file_paths):
     require_program("kcat")
     with (

@@ -92,7 +92,6 @@ def count_outcomes(documents, message_type, *, labelled):
 
 
 @pytest.mark.parametrize("message_type", LOADERS)
-@pytest.mark.core
 def test_kio_reads_and_writes_nine_in_ten_unlabelled_vectors(documents, message_type):
     outcomes = count_outcomes(documents, message_type, labelled=False)
     assert outcomes["agrees"] / outcomes.total() >= 0.9

@@ -227,7 +227,7 @@ def test_vanilla_4_2_does_not_support_unregister_controller(
     ("version", "exception"),
     [
         # Up to 4.0 the client sends `unregister` to brokers only.
-        pytest.param("4.0.2", "UnsupportedEndpointTypeException", marks=pytest.mark.core),
+        ("4.0.2", "UnsupportedEndpointTypeException"),
         ("4.1.2", "BrokerIdNotRegisteredException"),
         ("4.2.1", "BrokerIdNotRegisteredException"),
         ("4.3.1", "BrokerIdNotRegisteredException"),

@@ -23,10 +23,10 @@ from tests.support.programs import require_program
     [
         ("guides/testing/real-brokers", "mvn curl jq"),
         ("guides/testing/java", "mvn"),
-        pytest.param("guides/testing/go", "go", marks=pytest.mark.core),
+        ("guides/testing/go", "go"),
         ("guides/libraries/fixtures", "go"),
         ("dev/codec-tests", "go"),
-        pytest.param("guides/testing/nodejs", "node", marks=pytest.mark.core),
+        ("guides/testing/nodejs", "node"),
         pytest.param("reference/control", "curl", marks=pytest.mark.core),
         ("dev/client-fault-results", "mvn"),
     ],

@@ -136,7 +136,6 @@ def test_removed_versions_are_read_and_labelled(tmp_path):
     assert "Produce v0 request (removed in Kafka 4.0)" in lines[0]
 
 
-@pytest.mark.core
 def test_documented_tshark_commands_work(tmp_path: Path) -> None:
     write_tshark_inputs(tmp_path, load_capture("programs.pcap"))
     _, _, page = (ROOT / "docs/guides/libraries/traffic.md").read_text("utf-8").partition("## In Wireshark")

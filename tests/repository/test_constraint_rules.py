@@ -146,6 +146,7 @@ def test_loading_reports_each_rule_without_a_meaning(trial, caplog):
     assert sorted(list_unchecked_configs(caplog.messages)) == sorted(trial.unchecked)
 
 
+@pytest.mark.extended
 def test_alter_configs_rejects_exactly_the_invalid_values(trial):
     with running(config_constraints=trial.file) as mock:
         codes = {change[0]: alter(mock, BROKER, ALL_BROKERS, change) for change in list_changes(trial.values)}
@@ -163,6 +164,7 @@ def test_format_rejects_exactly_the_invalid_values(trial, tmp_path):
     assert set(list_unchecked_configs(re.findall("kafka-storage: warning: .*", err))) == trial.unchecked
 
 
+@pytest.mark.extended
 def test_audit_and_check_name_exactly_the_invalid_values_and_the_unchecked_rules(trial, tmp_path, caplog):
     data_dir = tmp_path / "data"
     with running(config_constraints=trial.file, metadata_version="4.3", data_dir=data_dir) as mock:

@@ -31,6 +31,7 @@ def _copy(source: Path, *, destination: Path) -> None:
         shutil.copy(source, destination)
 
 
+@pytest.mark.extended
 def test_copied_files_suffice_to_build_the_wheel(tmp_path: Path) -> None:
     for arguments in re.findall(r"^COPY (?!--)(.*)$", _CONTAINERFILE, re.MULTILINE):
         *names, destination = arguments.split()
@@ -52,6 +53,7 @@ def _check_health(port: int) -> int:
     return subprocess.run(_read_command("CMD", port), env=os.environ | {"PATH": PATH}, check=False).returncode
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "options", ["", "--sasl-user alice=secret", "--tls auto", "--tls auto --sasl-user alice=secret"]
 )

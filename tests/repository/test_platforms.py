@@ -64,6 +64,7 @@ def list_top_level_imports(path) -> set[str]:
     return modules
 
 
+@pytest.mark.extended
 def test_no_module_always_imports_a_posix_module() -> None:
     """mypy has stubs of these modules for Windows too, and rejects only the use of their members."""
     assert [name for name, path in SOURCES.items() if list_top_level_imports(path) & POSIX_MODULES] == []

@@ -93,6 +93,7 @@ def identify_format(text):
     identify_other_format(Path("server.properties"), text)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("parse", "start", "piece", "end"),
     [

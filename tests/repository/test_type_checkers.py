@@ -115,7 +115,6 @@ def test_mypy_reports_exactly_the_marked_lines(programs, tmp_path):
     assert errors == list_marked_lines(programs), result.stdout + result.stderr
 
 
-@pytest.mark.core
 def test_pyright_reports_exactly_the_marked_lines(programs, tmp_path):
     require_program("npm")
     install = ["npm", "install", "--prefix", tmp_path, "--no-audit", "--no-fund", "--loglevel", "error", PYRIGHT]

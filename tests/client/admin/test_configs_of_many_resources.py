@@ -141,6 +141,7 @@ def test_read_is_split_at_1000_resources(mock, admin, count, sizes):
     assert sorted(len(names) for _, names in list_requests(mock, DESCRIBE)) == sizes
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("ten_records", [TEN_RECORDS, TEN_RECORDS_WITH_MIN_ISR], ids=["plain", "min ISR"])
 @pytest.mark.parametrize(("extra", "sizes"), [({}, [1000]), ({"a": RETENTION}, [1, 1000])], ids=["at", "above"])
 def test_write_is_split_only_above_the_limit_on_records(mock, admin, ten_records, extra, sizes):

@@ -57,6 +57,7 @@ async def test_error_of_the_whole_request_hides_the_secret_of_any_topic(cluster)
     assert {error.server_message for error in errors.values()} == {f"a topic has {HIDDEN}"}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("write_message", [quote_own_configs, quote_second_topic])
 def test_time_for_rejected_topics_grows_linearly(write_message):
     async def create(topics):

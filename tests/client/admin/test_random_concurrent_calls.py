@@ -245,6 +245,7 @@ def check_round(run, events):
         check_exchanges(run, connection.exchanges, events)
 
 
+@pytest.mark.extended
 def test_concurrent_calls_get_true_outcomes_and_keep_the_rules_of_a_connection(seed, monkeypatch):
     # The seed also decides the order in which trio runs the tasks that are ready.
     monkeypatch.setattr("trio._core._run._ALLOW_DETERMINISTIC_SCHEDULING", True)

@@ -66,6 +66,7 @@ def running_with_snapshot(data_dir: Path, **options: Any) -> Iterator[MockContro
         yield mock
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("small_fetches")
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
 def test_remote_read_equals_the_directory(tmp_path: Path, quorum: str) -> None:
@@ -83,6 +84,7 @@ def test_remote_read_equals_the_directory(tmp_path: Path, quorum: str) -> None:
         assert [voter.voter_id for voter in remote.directory.quorum_state.current_voters] == [3000, 3001]
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("small_fetches")
 @pytest.mark.parametrize("quorum", ["dynamic", "static"])
 def test_remote_read_leaves_no_record_or_observer(tmp_path: Path, quorum: str) -> None:
@@ -115,6 +117,7 @@ def test_leader_change_during_a_snapshot_restarts_the_read(tmp_path: Path) -> No
         assert interrupter.attempts == 2
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("small_fetches")
 @pytest.mark.parametrize(
     "change_leader", [lambda cluster: cluster.elect(3001), lambda cluster: cluster.kill(3000)], ids=["elect", "kill"]
@@ -194,6 +197,7 @@ def test_stopped_cluster_is_reported_with_at_most_one_notice() -> None:
     assert len(notices) <= 1
 
 
+@pytest.mark.extended
 def test_cluster_without_a_leader_cannot_be_read() -> None:
     # A node without a leader responds only after the fetch's wait of half a second.
     long_timeouts = ClientConfig(request_timeout_ms=5_000, default_api_timeout_ms=5_000)

@@ -67,6 +67,7 @@ def find_expected_version(message, versions):
     return max([version for version in candidates if version in message.schema().stable_versions] or candidates)
 
 
+@pytest.mark.extended
 def test_highest_version_that_carries_the_request_is_chosen(seed):
     rng = random.Random(seed)
     requests_needing_an_older_version = set()

@@ -54,6 +54,7 @@ def add_forwards(cluster):
     return forwards
 
 
+@pytest.mark.extended
 async def test_concurrent_probes_find_each_node_at_its_port_forward(cluster):
     forwards = add_forwards(cluster)
     for _ in range(ROUNDS):

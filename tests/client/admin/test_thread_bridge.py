@@ -113,6 +113,7 @@ def test_cancelled_asyncio_call_closes_its_connection() -> None:
     asyncio.run(main())
 
 
+@pytest.mark.extended
 def test_ctrl_c_ends_a_blocking_call(make_mock_controller: MakeMockController) -> None:
     """The client runs in a subprocess, because a late signal would interrupt pytest."""
     mock = make_mock_controller()
@@ -140,6 +141,7 @@ with AdminClient(bootstrap_controllers={mock.bootstrap!r}) as admin:
     assert len({request.peer for request in mock.received}) == 2
 
 
+@pytest.mark.extended
 def test_program_exits_cleanly_without_closing_its_client(mock_controller: MockController) -> None:
     program = f"""
 from kafkaproto.client.blocking import AdminClient

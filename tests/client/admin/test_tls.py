@@ -53,6 +53,7 @@ def connect_and_count_attempts(mock, config, host="127.0.0.1"):
     return len(attempts)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("client_auth", ["required", "requested"])
 @pytest.mark.parametrize("version", ["TLSv1.2", "TLSv1.3"])
 @pytest.mark.parametrize("store", [TRUSTED_KEY_LAST_OF_THREE, TRUSTED_KEY_NOT_FIRST_JKS])

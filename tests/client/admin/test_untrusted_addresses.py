@@ -117,6 +117,7 @@ def test_client_without_a_reachable_voter_sends_no_password_to_a_registration():
         assert not other.received
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", [[], ["DescribeConfigs error=CLUSTER_AUTHORIZATION_FAILED times=always"]])
 def test_clone_at_a_stale_address_is_not_taken_for_the_next_leader(fault):
     """The clone has the same cluster id, so only its node id shows that it is not the registered controller 0."""

@@ -111,7 +111,7 @@ def operator(realm, cluster, tmp_path):
 @pytest.mark.parametrize(
     ("source", "role"),
     [
-        pytest.param("keytab", "controller", marks=pytest.mark.core),
+        ("keytab", "controller"),
         ("keytab", "broker"),
         ("ticket cache", "controller"),
         ("ticket cache", "broker"),

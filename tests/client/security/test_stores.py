@@ -141,6 +141,7 @@ def receive_client_certificate(certificates: Certificates, client_auth: str):
     return server_side.getpeercert()
 
 
+@pytest.mark.extended
 def test_client_certificate_is_sent_only_on_request(certificates: Certificates) -> None:
     assert receive_client_certificate(certificates, client_auth="required") is not None
     assert receive_client_certificate(certificates, client_auth="requested") is not None

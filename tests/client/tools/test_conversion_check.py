@@ -49,6 +49,7 @@ def is_dynamic(mock):
         return admin.has_dynamic_quorum()
 
 
+@pytest.mark.extended
 @either_bootstrap
 @pytest.mark.parametrize("options", [RELEASE, FEATURE])
 def test_quorum_with_matching_addresses_becomes_dynamic(through, options):
@@ -65,6 +66,7 @@ def test_single_mock_becomes_dynamic():
         assert is_dynamic(mock)
 
 
+@pytest.mark.extended
 @either_bootstrap
 def test_release_is_finalized_without_kraft_version_if_an_address_is_wrong(through):
     with running_quorum() as mock:
@@ -79,6 +81,7 @@ def test_release_is_finalized_without_kraft_version_if_an_address_is_wrong(throu
     assert "controller.quorum.voters of node 3 has 127.0.0.2:1" in err
 
 
+@pytest.mark.extended
 @either_bootstrap
 @pytest.mark.parametrize("dry_run", ["", "--dry-run"])
 def test_named_kraft_version_is_rejected_if_an_address_is_wrong(through, dry_run):
@@ -90,6 +93,7 @@ def test_named_kraft_version_is_rejected_if_an_address_is_wrong(through, dry_run
     assert "with CONTROLLER://127.0.0.2:1 in advertised.listeners" in out
 
 
+@pytest.mark.extended
 @either_bootstrap
 def test_unreadable_addresses_convert_only_if_kraft_version_is_named(through):
     with running_quorum() as mock:

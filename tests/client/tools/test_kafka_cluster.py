@@ -208,6 +208,7 @@ def test_command_fails_below_metadata_version_15(old_controller, capsys, command
     assert "UNSUPPORTED_VERSION (35)" in read_error_line(capsys)
 
 
+@pytest.mark.extended
 def test_closed_pipe_prints_no_traceback(controller: ServedNode) -> None:
     command = f"{sys.executable} -m kafkaproto.tools.kafka.kafka_cluster api-versions -C {controller.bootstrap}"
     process = subprocess.run(["/bin/sh", "-c", f"{command} | true"], capture_output=True, text=True, check=False)

@@ -71,6 +71,7 @@ def run_printed_command(reason):
     assert run_line(command.replace("VALUE", "2")).code == 0
 
 
+@pytest.mark.extended
 @either_bootstrap
 @pytest.mark.parametrize(
     "dynamic_values",
@@ -98,6 +99,7 @@ def test_higher_static_value_of_a_broker_is_not_lowered(through):
         assert "(1 on broker 1; 2 on brokers 2, 3) to 1" in expect_rejection(mock, through)
 
 
+@pytest.mark.extended
 @either_bootstrap
 def test_operator_can_choose_the_lower_value(through):
     with running_brokers({"2": 2}) as mock:
@@ -107,6 +109,7 @@ def test_operator_can_choose_the_lower_value(through):
         assert_upgrades(mock, through)
 
 
+@pytest.mark.extended
 @either_bootstrap
 @pytest.mark.parametrize(
     ("dynamic_values", "options"),
@@ -151,6 +154,7 @@ def test_broker_that_is_down_needs_a_cluster_wide_value(through):
         assert upgrade(mock, through).code == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("dynamic_values", [{}, {CLUSTER_WIDE: 1, **EACH_BROKER_HAS_2}])
 def test_unreadable_log_leads_to_the_brokers(dynamic_values):
     with running_brokers(dynamic_values, fault=NO_FETCH_PERMISSION) as mock:
@@ -197,6 +201,7 @@ def test_configs_are_read_only_once_the_broker_has_caught_up():
     assert apis[: apis.index("DescribeConfigs")].count("ApiVersions") == 5
 
 
+@pytest.mark.extended
 @either_bootstrap
 def test_commands_of_a_plan_pass_the_check(through):
     with running_brokers(EACH_BROKER_HAS_2) as mock:

@@ -155,6 +155,7 @@ def remove(cluster, voter_id, *options, through="--bootstrap-controller"):
     return run(main, through, address, "remove-controller", *target, *options)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("through", ["--bootstrap-controller", "--bootstrap-server"])
 @pytest.mark.parametrize("options", [(), ("--dry-run",), ("--unregister",)], ids=["plain", "dry run", "unregister"])
 @pytest.mark.parametrize("target", [3000, 3001], ids=["leader", "follower"])
@@ -192,6 +193,7 @@ def test_removal_waits_for_the_first_fetches_after_an_election(make_mock_cluster
     assert remove(cluster, 3001).code == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [(), ("--dry-run",)], ids=["plain", "dry run"])
 @pytest.mark.parametrize("limit", ["default.api.timeout.ms=300", "retries=0"])
 @pytest.mark.parametrize(("effect", "cause"), [("error=NOT_LEADER_OR_FOLLOWER", "NOT_LEADER"), ("hold", "timed out")])
@@ -207,6 +209,7 @@ def test_removal_is_not_sent_while_the_quorum_has_no_leader(make_mock_cluster, t
     assert list_changes(cluster) == []
 
 
+@pytest.mark.extended
 def test_removal_that_follows_that_of_the_leader_waits_for_the_next_leader(make_mock_cluster):
     cluster = make_mock_cluster(
         nodes=f"{THREE_NODES},3003=4.4/vanilla",

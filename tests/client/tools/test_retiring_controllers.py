@@ -36,6 +36,7 @@ def count_changes(mock):
     return sum(request.api_key == 94 for node in mock.nodes.values() for request in node.received)
 
 
+@pytest.mark.extended
 @either_bootstrap
 @pytest.mark.parametrize("dry_run", ["", "--dry-run"])
 @pytest.mark.parametrize(

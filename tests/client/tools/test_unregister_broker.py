@@ -38,6 +38,7 @@ def assert_rejected(mock, through, broker_id=3):
     assert ApiKey.UNREGISTER_BROKER not in received_keys
 
 
+@pytest.mark.extended
 @either_bootstrap
 @either_membership
 def test_broker_is_unregistered_only_after_it_has_stopped(through, voters):

@@ -61,12 +61,14 @@ def expect_removal(result):
     return result.err
 
 
+@pytest.mark.extended
 @either_bootstrap
 @pytest.mark.parametrize("voter_id", [1, 3], ids=["leader", "follower"])
 def test_running_voter_of_a_healthy_cluster_is_removed_without_a_warning(cluster, through, voter_id):
     assert expect_removal(remove(cluster, voter_id, through=through)) == ""
 
 
+@pytest.mark.extended
 @either_bootstrap
 @any_form
 def test_running_voter_with_auto_join_is_kept(cluster, through, options):
@@ -107,6 +109,7 @@ def test_auto_join_of_the_other_voters_is_no_obstacle(cluster, value):
     assert expect_removal(remove(cluster, 3)) == ""
 
 
+@pytest.mark.extended
 @either_bootstrap
 @any_form
 def test_last_listed_voter_is_kept(cluster, through, options):
@@ -129,6 +132,7 @@ def test_last_listed_voter_is_removed_with_a_warning_if_it_is_down(cluster):
     assert "warning: node 4 could not find the next leader" in expect_removal(remove(cluster, 3))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("other_id", [1, 2, 5], ids=["leader", "follower", "observer that finds the leader"])
 def test_one_further_controller_in_the_list_suffices(cluster, other_id):
     set_list(cluster, 4, 3, other_id)
@@ -185,6 +189,7 @@ def test_list_of_an_observing_controller_is_read_without_the_log(cluster):
     assert "node 4 could not find" in expect_rejection(cluster, remove(cluster, 3))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("roles", "listed_ids", "is_kept"),
     [("broker,controller", [3], True), ("broker,controller", [3, 1], False), ("controller", [3], False)],

@@ -30,6 +30,7 @@ def make_dump(command, data):
     ).stdout.decode()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "command",
     [

@@ -60,6 +60,7 @@ def test_request_is_recognized_on_any_port(broker: Address, trailing_bytes: byte
     assert read_pairs([frame], CLIENT, broker) == [(frame, None)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("client_id", ["rdkafka", "adminclient-1"])
 @pytest.mark.parametrize(("versions_ahead", "trailing_bytes"), [(1, b""), (0, b"\0")], ids=["newer", "trailing"])
 def test_request_of_each_api_with_a_client_id_is_a_request(client_id, versions_ahead, trailing_bytes) -> None:

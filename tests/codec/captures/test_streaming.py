@@ -38,6 +38,7 @@ def stream_exchanges(monkeypatch, packets, *, backlog_bytes):
     return exchanges
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("skipped_count", [0, 999], ids=["from the start", "from the middle"])
 def test_streamed_real_traffic_is_complete_and_ordered(monkeypatch, skipped_count):
     packets = list(read_packets(load_capture("programs.pcap")))[skipped_count:]

@@ -176,6 +176,7 @@ def test_error_quotes_only_the_start_of_a_long_entry():
         read_dump("[0, correct-horse-battery-staple]")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("separator", [", ", ",\n"])
 def test_list_of_decimals_takes_memory_like_its_text(separator):
     data = bytes(range(256)) * 200
@@ -184,6 +185,7 @@ def test_list_of_decimals_takes_memory_like_its_text(separator):
     assert measure_peak_memory(lambda: read_dump(text)) < 4 * len(text)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("start", "piece", "end"),
     [

@@ -106,6 +106,7 @@ def test_upgrade_is_not_checked_where_no_feature_can_be_raised():
     assert {"upgrade is blocked", "upgrade is unblocked"} <= set(list_checks(results, "not checked"))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("quorum", "guards", "detail"),
     [
@@ -188,6 +189,7 @@ def test_second_run_accepts_a_voter_that_the_first_one_marked():
     assert second_code == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("skip", range(REMOVAL_REQUEST_COUNT))
 @pytest.mark.parametrize("disturbance", [{"elect": True}, {"drop": "before"}, {"drop": "after"}], ids=str)
 def test_election_or_lost_response_interrupts_without_failing_a_check(disturbance, skip):
@@ -199,6 +201,7 @@ def test_election_or_lost_response_interrupts_without_failing_a_check(disturbanc
     assert len(list_checks(results, "interrupted")) == 1
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("api", ["Fetch", "DescribeQuorum"])
 def test_lost_read_is_retried_and_does_not_interrupt(api):
     with running(**FORK) as mock:

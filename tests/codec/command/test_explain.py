@@ -104,6 +104,7 @@ def test_capture_has_a_line_for_each_request(capsys: Capture, programs_pcap: Pat
     assert len(request_lines) == CAPTURED_REQUEST_COUNT
 
 
+@pytest.mark.extended
 def test_open_option_shows_the_exchange_with_that_number(capsys: Capture, programs_pcap: Path) -> None:
     request_lines = run(capsys, "explain", "--file", programs_pcap).splitlines()
     line = next(line for line in request_lines if "RemoveRaftVoter" in line and "→ done" in line)
@@ -114,6 +115,7 @@ def test_open_option_shows_the_exchange_with_that_number(capsys: Capture, progra
     assert "\n\nresponse frame of RemoveRaftVoterResponse, version 0" in details
 
 
+@pytest.mark.extended
 def test_json_output_of_a_capture_has_a_line_for_each_request(capsys: Capture, programs_pcap: Path) -> None:
     lines = [
         json.loads(line) for line in run(capsys, "explain", "--file", programs_pcap, "--format", "json").splitlines()

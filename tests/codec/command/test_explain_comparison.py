@@ -158,6 +158,7 @@ def test_other_compressed_bytes_have_equal_values(capsys: Capture) -> None:
     assert document["equalValues"]
 
 
+@pytest.mark.extended
 def test_every_truncation_names_a_missing_field_and_the_error(capsys: Capture) -> None:
     expected = encode(build_brokers("a", "b"))
     for size in range(len(expected)):
@@ -178,6 +179,7 @@ def test_trailing_bytes_are_named_although_a_frame_may_have_them(capsys: Capture
     assert summarize(document) == ("remaining bytes", "missing", "AA==")
 
 
+@pytest.mark.extended
 def test_every_changed_byte_of_a_produce_frame_is_located(capsys: Capture) -> None:
     request, _, version = build_produce_exchange(encode_batch([Record(b"value", key=b"key")]))
     expected = encode_request(request, version, correlation_id=1)

@@ -67,6 +67,7 @@ def generated(full_export):
     return {path: document for path, document in read_documents(full_export).items() if not path.startswith("key-94")}
 
 
+@pytest.mark.extended
 def test_every_version_of_every_exported_message_has_unlabelled_vectors(generated):
     kinds = (MessageKind.REQUEST, MessageKind.RESPONSE, MessageKind.METADATA)
     schemas = [BUNDLED.schema(name) for name in BUNDLED.names]
@@ -86,6 +87,7 @@ def test_no_vector_with_all_fields_has_arbitrary_values(generated):
     assert "all-fields" not in categories
 
 
+@pytest.mark.extended
 def test_field_types_describe_every_value_and_header(full_export):
     for document in read_documents(full_export).values():
         check_field_types(document)
@@ -110,6 +112,7 @@ def test_name_identifies_a_vector_within_its_version(full_export):
         assert len({(vector["version"], vector["name"]) for vector in vectors}) == len(vectors)
 
 
+@pytest.mark.extended
 def test_every_file_follows_the_json_schema(full_export):
     schema = json.loads((full_export / JSON_SCHEMA.name).read_text("ascii"))
     jsonschema.Draft202012Validator.check_schema(schema)

@@ -132,6 +132,7 @@ def test_response_is_encoded_as_a_frame(capsys: Capture) -> None:
     assert kafkaproto.decode_response(frame, ApiKey.UNREGISTER_CONTROLLER, version=0).correlation_id == 7
 
 
+@pytest.mark.extended
 def test_raw_output_is_the_bytes() -> None:
     process = subprocess.run(
         [*COMMAND, "encode", NAME, "0", "-", "--raw"],

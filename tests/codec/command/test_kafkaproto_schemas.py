@@ -81,6 +81,7 @@ def test_show_prints_the_layout_of_a_version(capsys: Capture) -> None:
     assert rows["log_dirs"] == ["not in this version", "rejected if set"]
 
 
+@pytest.mark.extended
 def test_every_version_can_be_shown(capsys: Capture) -> None:
     schemas = kafkaproto.SchemaSet.bundled()
     for name in schemas.names:
@@ -111,6 +112,7 @@ def test_show_prints_a_layout_as_json(capsys: Capture) -> None:
     }
 
 
+@pytest.mark.extended
 def test_diff_of_equal_sets_is_empty(capsys: Capture) -> None:
     assert main(["schemas", "diff", "bundled", str(bundled_directory())]) == 0
     assert capsys.readouterr().out == ""

@@ -45,12 +45,14 @@ def test_redirected_output_has_no_colours(capsys: Capture) -> None:
     assert "\x1b" not in capsys.readouterr().out
 
 
+@pytest.mark.extended
 def test_output_on_a_terminal_has_colours() -> None:
     output = run_on_terminal("explain", NAME, "0", BODY)
     assert "\x1b[" in output
     assert "9990" in output
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("environment", [{"NO_COLOR": "1"}, {"TERM": "dumb"}], ids=str)
 def test_environment_disables_colours_on_a_terminal(capsys: Capture, environment: dict[str, str]) -> None:
     arguments = ["explain", NAME, "0", BODY]
@@ -59,6 +61,7 @@ def test_environment_disables_colours_on_a_terminal(capsys: Capture, environment
     assert run_on_terminal(*arguments, **environment).replace("\r\n", "\n") == redirected_output
 
 
+@pytest.mark.extended
 def test_long_output_goes_through_the_pager(capsys: Capture) -> None:
     """This pager marks and prints the third line, and exits before it has read the rest."""
     main(["schemas", "list"])
@@ -67,6 +70,7 @@ def test_long_output_goes_through_the_pager(capsys: Capture) -> None:
     assert output.splitlines() == [f"| {lines[2]}"]
 
 
+@pytest.mark.extended
 def test_short_output_bypasses_the_pager() -> None:
     assert "|" not in run_on_terminal("explain", NAME, "0", BODY, PAGER="sed 's/^/| /'", NO_COLOR="1")
 
@@ -75,6 +79,7 @@ def test_missing_pager_is_ignored() -> None:
     assert run_on_terminal("schemas", "show", NAME, LINES="3", PAGER="no-such-pager").count("\n") > 3
 
 
+@pytest.mark.extended
 def test_plain_output_imports_no_heavy_dependency() -> None:
     code = (
         "import sys; from kafkaproto.tools.inspect.kafkaproto_command import main; "
@@ -85,6 +90,7 @@ def test_plain_output_imports_no_heavy_dependency() -> None:
     assert process.stdout.splitlines()[-1] == "[]"
 
 
+@pytest.mark.extended
 def test_closed_pipe_ends_the_command_quietly() -> None:
     command = [*COMMAND, "schemas", "list", "--format", "json"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:

@@ -185,6 +185,7 @@ def test_other_undecodable_frame_is_broken(frame: bytes) -> None:
     assert "\nbroken at offset " in str(explanation)
 
 
+@pytest.mark.extended
 def test_random_bytes_are_not_a_newer_version() -> None:
     rng = random.Random(0)
     for _ in range(5000):
@@ -222,6 +223,7 @@ def test_newer_definitions_show_every_field_of_their_header(capsys: Capture, tmp
     assert row.endswith(uuid_to_text(INSTANCE_ID))
 
 
+@pytest.mark.extended
 def test_tap_forwards_newer_versions_and_names_the_option() -> None:
     frames = [*FIRST_CONTACT, *NEWER_METADATA]
     with socket.create_server((HOST, 0)) as listener:

@@ -245,6 +245,7 @@ async def test_closed_pipe_ends_the_tap(output: str, sent: bytes) -> None:
     assert isinstance(error, BrokenPipeError)
 
 
+@pytest.mark.extended
 async def test_command_outlives_a_reset_but_not_its_stdout(nursery: trio.Nursery) -> None:
     node = await start_node(nursery, respond)
     command = [Path(sys.executable).with_name("kafkaproto"), "tap", "--listen", f"{HOST}:0", "--to", str(node)]

@@ -113,6 +113,7 @@ def test_truncated_run_is_rejected(seed: int) -> None:
             codec.decode(data[:end])
 
 
+@pytest.mark.extended
 def test_codecs_agree_on_a_corrupt_run(seed: int) -> None:
     """``decode_with_all`` fails if they disagree. It is slow, so only every seventh offset is checked."""
     rng = random.Random(seed)
@@ -145,6 +146,7 @@ def test_runs_of_fixed_size_elements_round_trip(keys: list[ApiVersion]) -> None:
         check_round_trip(ApiVersionsResponse(api_keys=keys[:count]), version=0)
 
 
+@pytest.mark.extended
 def test_truncated_run_of_fixed_size_elements_is_rejected(keys: list[ApiVersion]) -> None:
     for count in ELEMENT_COUNTS:
         data = kafkaproto.encode(ApiVersionsResponse(api_keys=keys[:count]), version=4)

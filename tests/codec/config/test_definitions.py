@@ -68,6 +68,7 @@ def list_broken_rules(value: int, *, base_minimum: int, ranges: dict[int, list[i
     return rules
 
 
+@pytest.mark.extended
 @given(
     levels=st.lists(LEVELS, unique=True),
     current_level=LEVELS,
@@ -89,6 +90,7 @@ def test_floor_validator_applies_beside_the_base_one(
     assert configs.violations("a", "1", metadata_version=None) == build_expected_violations(base)
 
 
+@pytest.mark.extended
 @given(ranges=st.dictionaries(LEVELS, RANGES), base_minimum=NUMBERS, value=NUMBERS, current_level=LEVELS)
 def test_violations_are_those_of_a_brute_force_check(
     ranges: dict[int, list[int]], base_minimum: int, value: int, current_level: int

@@ -43,6 +43,7 @@ def check_rejected_since(first_release, *, values, name):
         assert [violation.config for violation in violations] == [name], release
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", LIST_CONFIGS)
 def test_empty_list_entry_is_rejected_since_4_2_and_repaired_by_removal(name):
     values = COMBINED_NODE | {name: "a,"}

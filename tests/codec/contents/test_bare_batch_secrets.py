@@ -62,6 +62,7 @@ def test_intact_or_damaged_metadata_hides_its_secrets(compression, explain):
         assert b"hunter2".hex() not in output
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("preceding", [b"", BATCH, build_batch([NO_OP_VALUE])], ids=["first", "ordinary", "metadata"])
 @pytest.mark.parametrize(
     "batch",

@@ -41,6 +41,7 @@ def test_segment_with_every_format_is_covered_completely(explain):
     assert "".join(row["raw"] for row in output["rows"]) == SEGMENT.read_bytes().hex()
 
 
+@pytest.mark.extended
 def test_invalid_checksum_is_an_error_in_every_format(explain):
     for batch in iter_batches(SEGMENT.read_bytes(), legacy=True):
         damaged = replace_byte(batch.raw, batch.CRC_AT, batch.raw[batch.CRC_AT] ^ 1)
@@ -111,6 +112,7 @@ def test_memory_does_not_grow_with_the_decompressed_batches(monkeypatch):
     assert measure_peak(100) - measure_peak(10) < 5 * record_bytes
 
 
+@pytest.mark.extended
 def test_no_recorded_frame_is_taken_for_a_batch():
     frames = [with_length(bytes.fromhex(row["hex"])) for row in load_rows("messages")]
     frames += [bytes.fromhex(row["hex"]) for row in load_rows("frames") if "hex" in row]

@@ -94,12 +94,14 @@ def test_invalid_frame_reports_the_same_error_as_decoding(data: str, path: str, 
     assert error.reason == explanation.fault.reason
 
 
+@pytest.mark.extended
 def test_frame_of_every_request_is_explained_completely() -> None:
     for request, version in iter_default_messages(MessageKind.REQUEST):
         frame = kafkaproto.encode_request(request, version, client_id="é")
         check_complete(kafkaproto.explain_request(frame))
 
 
+@pytest.mark.extended
 def test_frame_of_every_response_is_explained_completely() -> None:
     for response, version in iter_default_messages(MessageKind.RESPONSE):
         frame = kafkaproto.encode_response(response, version, correlation_id=1)

@@ -110,6 +110,7 @@ def explanations_by_corrupt_frame() -> dict[bytes, Explanation]:
     return {frame: kafkaproto.explain_request(frame) for frame in _corrupt(_encode_alter("ssl.key.password"))}
 
 
+@pytest.mark.extended
 def test_corrupt_message_reveals_no_part_of_a_secret(explanations_by_corrupt_frame) -> None:
     """This includes a corrupt length that makes another string extend over the secret."""
     fragments = [CANARY[end - FRAGMENT_LENGTH : end] for end in range(FRAGMENT_LENGTH, len(CANARY) + 1)]

@@ -72,6 +72,7 @@ def streamed(monkeypatch):
     return expand_nested(BUNDLED, kafkaproto.explain_request(build_produce_frame(count=1)))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("output_format", ["text", "json"])
 @pytest.mark.parametrize("shape", SHAPES)
 def test_memory_does_not_grow_with_the_rows(shape, output_format, tmp_path, monkeypatch):
@@ -100,6 +101,7 @@ def test_streamed_and_kept_rows_print_the_same(shape, options, tmp_path, monkeyp
     assert capsys.readouterr() == kept
 
 
+@pytest.mark.extended
 def test_any_streamed_message_has_the_same_views(monkeypatch, capsys):
     for name, version, data in draw_inputs(random.Random(SEED)):
         kept = expand_nested(BUNDLED, BUNDLED.explain(name, version, data))

@@ -68,12 +68,14 @@ def nest_inline_structs(depth: int) -> Definition:
     return build_definition(innermost)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("piece", ['\\"', '"a', "/* ", '"a" // "b\n'])
 def test_removing_comments_takes_linear_time(piece: str) -> None:
     """Regression: 400 KB of escaped quotes took many minutes, since each began a string without an end."""
     assert grows_in_proportion(lambda size: "//\n" + piece * size, without_comments, size=20_000)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("define", [define_plain_fields, define_structs, define_tags])
 def test_parsing_takes_linear_time(define: Callable[[int], str]) -> None:
     """Regression: 20,000 plain fields took minutes."""
@@ -84,11 +86,13 @@ def make_schema_builder(define: Callable[[int], str]) -> Callable[[int], Message
     return lambda size: parse_message(define(size), "Sample.json")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("define", [define_plain_fields, define_tags])
 def test_resolving_a_layout_takes_linear_time(define: Callable[[int], str]) -> None:
     assert grows_in_proportion(make_schema_builder(define), lambda schema: resolve(schema, version=0), size=500)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("define", [define_plain_fields, define_struct_uses, define_structs])
 def test_compiling_takes_linear_time(define: Callable[[int], str]) -> None:
     def compile_source(schema: MessageSchema) -> str:
@@ -107,6 +111,7 @@ def fill_nested_arrays(struct, struct_classes) -> None:
             fill_nested_arrays(element, struct_classes)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "source",
     [dump_definition(nest_inline_structs(limits.MAX_DEPTH)), define_plain_fields(limits.MAX_FIELDS), define_tags(1000)],

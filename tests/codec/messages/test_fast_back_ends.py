@@ -64,6 +64,7 @@ def build_samples(schema, version):
     return [builder.build(lambda _: Preset.DEFAULT), builder.build(lambda _: Preset.TYPICAL)]
 
 
+@pytest.mark.extended
 def test_every_message_stays_in_the_fast_back_end(cases):
     _, versions = cases
     for schema, version in versions:

@@ -62,12 +62,14 @@ def test_field_that_the_header_version_lacks_is_rejected(schemas):
         encode(schemas, 0, client_instance_id=INSTANCE_ID)
 
 
+@pytest.mark.extended
 def test_ignorable_field_that_the_header_version_lacks_is_dropped(tmp_path):
     schemas = load_with_header_field(tmp_path, {"name": "Tenant", "type": "int8", "versions": "3+", "ignorable": True})
 
     assert encode(schemas, 0, tenant=5) == encode(schemas, 0)
 
 
+@pytest.mark.extended
 def test_plain_field_of_a_header_has_its_default_unless_it_is_given(tmp_path):
     schemas = load_with_header_field(tmp_path, {"name": "Tenant", "type": "string", "versions": "3+", "default": "a"})
 

@@ -70,6 +70,7 @@ def test_using_the_codec_loads_no_event_loop() -> None:
     assert not loaded & {"trio", "asyncio", "socket", "ssl", "rich", "mockcontroller"}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("module", "rows"),
     [

@@ -37,6 +37,7 @@ def test_invalid_escape_is_reported_without_the_value() -> None:
     assert "12" not in str(caught.value)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("line", ["a=b\\\n", "\\\n", "a=b\n", "#\\\n", "\\", "\\u0041", " ", "="])
 def test_parsing_takes_linear_time(line: str) -> None:
     """Regression: 60 KB of lines that continue each other took half a minute."""

@@ -93,6 +93,7 @@ def test_runtime_message_rejects_a_version_that_lacks_a_set_field(schemas: Schem
     assert caught.value.path == "notes"
 
 
+@pytest.mark.extended
 def test_classes_built_at_run_time_match_the_generated_ones() -> None:
     schemas = SchemaSet.from_path(bundled_directory())
     for name in schemas.names:

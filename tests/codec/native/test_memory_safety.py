@@ -73,6 +73,7 @@ def test_garbage_collector_never_sees_a_partly_built_list() -> None:
     check_script_succeeds("garbage_collection_check")
 
 
+@pytest.mark.extended
 def test_codec_works_in_subinterpreters() -> None:
     check_script_succeeds("subinterpreter_check")
 
@@ -196,6 +197,7 @@ def test_layouts_are_freed_with_the_classes_that_they_hold() -> None:
     assert class_reference() is None
 
 
+@pytest.mark.extended
 def test_any_failed_allocation_raises_memory_error() -> None:
     pytest.importorskip("_testcapi")
     check_script_succeeds("allocation_failure_check")

@@ -59,6 +59,7 @@ def test_image_and_its_clone_have_every_replayed_acl(seed: int) -> None:
     assert dict(image.clone()) == dict(image)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", range(10))
 def test_filters_agree_with_the_naive_model(seed: int) -> None:
     """DescribeAcls and DeleteAcls use these filters."""

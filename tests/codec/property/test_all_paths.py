@@ -11,6 +11,8 @@ import uuid
 from collections.abc import Iterator
 from enum import IntEnum
 
+import pytest
+
 import kafkaproto
 from kafkaproto import Message, UnknownTag
 from kafkaproto.codec import Write
@@ -29,6 +31,8 @@ MAX_ODD_FIELDS = 4
 NEXT_FIELD_PROBABILITY = 0.8
 
 
+@pytest.mark.core
+@pytest.mark.extended
 def test_codecs_agree_on_the_corpus() -> None:
     for case_number, row in enumerate(load_rows("messages")):
         name = row["schema"]
@@ -44,6 +48,7 @@ def test_codecs_agree_on_the_corpus() -> None:
             assert embedded.end == len(PREFIX) + len(data)
 
 
+@pytest.mark.extended
 def test_codecs_agree_on_the_mutated_corpus() -> None:
     verdicts = {"accepted": 0, "rejected": 0}
     for case_number, row in enumerate(load_rows("mutated")):
@@ -65,6 +70,7 @@ def select_required_writers(message: Message, version: int) -> dict[str, Write]:
     return writers
 
 
+@pytest.mark.extended
 def test_codecs_agree_on_random_messages() -> None:
     fast_writes = 0
     for name, version, case_number, rng in iter_cases(seed_label="both"):
@@ -83,6 +89,7 @@ def test_codecs_agree_on_random_messages() -> None:
     assert fast_writes > len(PAIRS)
 
 
+@pytest.mark.extended
 def test_codecs_agree_on_damaged_messages() -> None:
     verdicts = {"accepted": 0, "rejected": 0}
     for name, version, case_number, rng in iter_cases(seed_label="damage"):
@@ -139,6 +146,7 @@ def assign_odd_values(rng: random.Random, message: Message) -> Iterator[tuple[st
             break
 
 
+@pytest.mark.extended
 def test_codecs_agree_on_odd_values_in_any_field() -> None:
     """This includes fields that the version lacks, which are dropped if ignorable and rejected otherwise."""
     verdicts = {"accepted": 0, "rejected": 0}

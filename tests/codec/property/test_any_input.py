@@ -11,6 +11,7 @@ import random
 from collections.abc import Iterator
 from pathlib import Path
 
+import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
@@ -85,6 +86,7 @@ def note_input(name: str, version: int, data: bytes) -> Iterator[None]:
         raise
 
 
+@pytest.mark.extended
 def test_damaged_message_decodes_or_raises_decode_error() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     outcomes = {"decoded": 0, "rejected": 0}
@@ -99,6 +101,7 @@ def test_damaged_message_decodes_or_raises_decode_error() -> None:
     assert min(outcomes.values()) > MIN_CASES_PER_OUTCOME, outcomes
 
 
+@pytest.mark.extended
 def test_random_bytes_decode_or_raise_decode_error_in_every_version() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     for name, version in PAIRS:
@@ -173,6 +176,7 @@ def replace_random_value(rng: random.Random, container: object, *, replacement: 
         container = inner
 
 
+@pytest.mark.extended
 @settings(max_examples=100 * ROUNDS, deadline=None, print_blob=True)
 @given(st.randoms(use_true_random=False), st.sampled_from(PAIRS), JSON)
 def test_json_with_any_replaced_value_converts_or_raises_json_form_error(
@@ -231,6 +235,7 @@ def try_load_definition(text: str, *, file_name: str) -> bool:
     return True
 
 
+@pytest.mark.extended
 def test_damaged_definition_loads_or_its_error_names_the_file() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     files: list[Path] = sorted(bundled_directory().rglob("*.json"))

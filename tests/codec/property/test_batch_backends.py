@@ -89,6 +89,7 @@ def test_backends_encode_alike():
         )
 
 
+@pytest.mark.extended
 def test_backends_decode_damaged_batches_alike():
     rng = random.Random(SEED)
     for _ in range(1000 * ROUNDS):

@@ -57,6 +57,7 @@ def each_window_size(request, monkeypatch):
     monkeypatch.setattr(capture_module, "WINDOW_BYTES", request.param)
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("each_window_size")
 def test_requests_are_listed_once_and_unsupported_packets_are_counted(monkeypatch):
     # Make the reader forget old sequence numbers even in these small captures.
@@ -85,6 +86,7 @@ def draw_initial_sequences(rng, *, previous):
     return rng.choice([pair for pair in INITIAL_SEQUENCE_PAIRS if pair == ZERO_SEQUENCES or pair != previous])
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("each_window_size")
 def test_consecutive_connections_are_all_listed_even_on_the_same_port():
     for rng, seed in iter_rounds(count=60):
@@ -112,6 +114,7 @@ def draw_concurrent_connections(rng, conversations, sequence_numbers):
     return interleave(rng, streams)
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("each_window_size")
 def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs():
     for rng, seed in iter_rounds(count=100):
@@ -131,6 +134,7 @@ def test_concurrent_connections_with_equal_numbers_lose_no_request_that_differs(
         assert is_complete or capture.notes, seed
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("each_window_size")
 def test_every_packet_has_one_outcome_when_addresses_and_numbers_collide():
     for rng, seed in iter_rounds(count=100):
@@ -178,6 +182,7 @@ def test_saved_connections_are_all_listed_however_they_reuse_ports():
         assert capture.notes == [], seed
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("each_window_size")
 def test_every_packet_of_a_damaged_capture_has_one_outcome():
     for rng, seed in iter_rounds(count=40):
@@ -199,6 +204,7 @@ def check_no_bytes_are_lost_silently(capture, packets, *, seed):
     assert listed_bytes + count_noted(capture.notes, r"(\d+) bytes belong to no") == sent_bytes, seed
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("each_window_size")
 def test_every_byte_of_a_listed_connection_is_in_a_frame_or_counted():
     for rng, seed in iter_rounds(count=200):

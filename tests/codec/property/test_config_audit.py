@@ -10,6 +10,8 @@ import random
 from collections.abc import Iterator
 from typing import NamedTuple
 
+import pytest
+
 from kafkaproto.common.constants import ConfigResourceType
 from kafkaproto.kraft.controller_rules.configs.audit import Audit, audit
 from kafkaproto.kraft.metadata.image import Image
@@ -105,6 +107,7 @@ def check_each_kind_of_violation_occurred(findings: list[Finding]) -> None:
     assert any(("base", f"rule {level}") in violations for level in LEVELS)
 
 
+@pytest.mark.extended
 def test_audit_finds_exactly_what_a_brute_force_check_finds(seed: int) -> None:
     all_findings = []
     for image, rules, levels in iter_audit_cases(seed):

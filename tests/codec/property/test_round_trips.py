@@ -9,6 +9,7 @@ import copy
 import json
 import random
 
+import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
@@ -65,6 +66,7 @@ def check_random_message(name: str, version: int, *, number: int) -> None:
         raise
 
 
+@pytest.mark.extended
 def test_every_message_version_round_trips() -> None:
     print(f"KAFKAPROTO_SEED={SEED}")
     assert len(PAIRS) >= VERSION_COUNT_OF_4_4

@@ -171,6 +171,7 @@ def build_snappy_bomb(blocks: int) -> bytes:
     return XERIAL_HEADER + (struct.pack(">i", len(block)) + block) * blocks
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("codec", "build_bomb"),
     [

@@ -47,6 +47,7 @@ def test_damage_after_the_last_record_is_rejected_with_the_name_of_the_compressi
         batch.records()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("data", READABLE)
 def test_tools_accept_what_kafka_can_decompress(data, tmp_path, capsys):
     assert dump_segment(data, tmp_path) == 0

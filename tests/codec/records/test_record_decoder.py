@@ -10,6 +10,8 @@ import random
 import sys
 from typing import NamedTuple
 
+import pytest
+
 from kafkaproto.records import (
     BatchError,
     Record,
@@ -72,6 +74,7 @@ def _read_fast(data: bytes, count: int) -> tuple[list[Record], int]:
     return read_records(data, start=0, index=0, count=count, base_offset=0, base_timestamp=0)
 
 
+@pytest.mark.extended
 def test_fast_and_field_by_field_readers_agree_on_mutated_records(seed: int) -> None:
     rng = random.Random(seed)
     error_count = 0

@@ -41,6 +41,7 @@ def write_oversized_files(directory):
     save(directory / "huge.tar", member.tobuf())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("arguments", "error"),
     [

@@ -1,5 +1,7 @@
 """An error of every-fault hits the request that its case names, although other requests cannot carry that error."""
 
+import pytest
+
 from everyfault.report.sentences import describe_result
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
@@ -41,6 +43,7 @@ def test_the_name_of_a_wrong_case_repeats_it():
     assert not result.right
 
 
+@pytest.mark.extended
 def test_a_client_that_retries_is_wrong_only_if_the_error_outlasts_its_attempts():
     results = run_cases(f"{ERROR},{ERROR} times=2@Metadata#2", attempts=2)
     assert [name for name, result in results.items() if not result.right] == [f"{ERROR} times=2@Metadata#2"]

@@ -54,12 +54,14 @@ def test_client_that_accepts_the_repeated_write_gets_no_warning():
     assert not report.warnings
 
 
+@pytest.mark.extended
 def test_partial_change_is_wrong():
     report = every_fault(lambda mock: unregister(mock, ids=(9990, 9991)), **OPTIONS)
 
     assert [(result.name, result.shown) for result in report.wrong] == [(CASE, "half-done 3/3")]
 
 
+@pytest.mark.extended
 def test_failure_of_a_client_that_undoes_its_changes_is_a_warning_too():
     def use_temporary_topic(mock):
         with AdminClient(bootstrap_servers=mock.bootstrap_server) as admin:
@@ -79,6 +81,7 @@ def test_false_failure_is_wrong_if_the_user_names_the_fault():
     assert list_envelope_results(report.wrong) == [(CASE, "false-failure 3/3")]
 
 
+@pytest.mark.extended
 def test_fault_hits_the_write_however_many_reads_precede_it():
     run_numbers = itertools.count()
 
@@ -96,12 +99,14 @@ def test_fault_hits_the_write_however_many_reads_precede_it():
     ]
 
 
+@pytest.mark.extended
 def test_client_of_controllers_gets_no_such_case():
     report = every_fault(unregister_first, **OPTIONS)
 
     assert not list_envelope_results([*report.results, *report.advisories])
 
 
+@pytest.mark.extended
 def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(f"""

@@ -34,6 +34,7 @@ def list_item_results(report):
     return [(result.name, result.shown) for result in report.results if "item" in result.name]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("checked", [slice(0), slice(1)], ids=["no result", "the first result"])
 def test_default_trial_finds_a_client_that_ignores_the_error_of_a_topic(checked):
     report = every_fault(lambda mock: create_topics(mock, checked=checked), **BROKER_OPTIONS)
@@ -43,6 +44,7 @@ def test_default_trial_finds_a_client_that_ignores_the_error_of_a_topic(checked)
     assert 'missing: TopicRecord name="c" topic="c"' in result.difference
 
 
+@pytest.mark.extended
 def test_client_that_fails_after_a_partial_change_is_right():
     names = [f"topic-{number}" for number in range(100)]
 
@@ -85,6 +87,7 @@ def test_item_that_changes_something_is_rejected():
     assert list_item_results(report) == [(CASE, "false-success 3/3")]
 
 
+@pytest.mark.extended
 def test_default_case_passes_over_a_successful_write_that_changes_nothing():
     def set_retention(mock, names="ab"):
         for name in names:
@@ -108,6 +111,7 @@ def test_case_is_not_met_if_no_item_changes_anything():
     assert "would have changed nothing" in describe_result(report.results[-1])
 
 
+@pytest.mark.extended
 def test_default_trial_warns_if_it_has_not_tested_the_error_of_an_item():
     report = every_fault(lambda mock: create_topics(mock, ["a"], checked=slice(0)), topic=["a"], **BROKER_OPTIONS)
 
@@ -124,6 +128,7 @@ def test_topic_with_a_random_name_is_rejected_too():
     assert list_item_results(report) == [(CASE, "false-success 3/3")]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("checks_results", "shown"), [(True, "half-done"), (False, "false-success 3/3")])
 def test_confluent_client_must_wait_for_each_future(checks_results, shown):
     def create(mock):
@@ -220,6 +225,7 @@ def test_exactly_one_item_gets_a_permanent_error(api):
     assert getattr(responses[-1], "error_code", 0) == (code if ITEM_WRITES[api].is_atomic else 0)
 
 
+@pytest.mark.extended
 def test_pairs_have_the_error_only_at_writes():
     report = every_fault(create_topics, faults="item-error,drop=before", pairs=100, **BROKER_OPTIONS)
 

@@ -83,6 +83,7 @@ def test_a_client_that_requires_a_leader_is_not_blamed(topics):
     assert result.offline == ["t-0"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("topics", [None, [{"name": "t"}]], ids=["all topics", "named topic"])
 def test_a_client_without_failover_is_blamed_although_its_topic_is_offline(topics):
     def describe(mock):

@@ -58,6 +58,7 @@ def collect_outcomes(report: Report) -> dict[str, str]:
     return {result.name: result.outcome.value for result in report.results}
 
 
+@pytest.mark.extended
 async def test_client_that_retries_passes_each_default_fault_at_each_request(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
@@ -81,6 +82,7 @@ async def test_client_that_retries_passes_each_default_fault_at_each_request(
     }
 
 
+@pytest.mark.extended
 async def test_failures_of_a_client_without_retries_are_classified_by_the_state(
     autojump_clock: trio.testing.MockClock,
 ) -> None:
@@ -98,6 +100,7 @@ async def test_failures_of_a_client_without_retries_are_classified_by_the_state(
     assert "unexpected: RegisterControllerRecord controller=9991" in str(report)
 
 
+@pytest.mark.extended
 async def test_result_says_whether_a_rerun_repairs_the_cluster(autojump_clock: trio.testing.MockClock) -> None:
     report = await aevery_fault(
         unregister_without_retries, register=STALE_CONTROLLERS, faults="drop=before@UnregisterController"
@@ -123,6 +126,7 @@ async def test_client_that_never_returns_is_hung(autojump_clock: trio.testing.Mo
     assert report.wrong[0].exit is None
 
 
+@pytest.mark.extended
 async def test_clean_failure_passes_under_a_permanent_fault(autojump_clock: trio.testing.MockClock) -> None:
     faults = "error=CLUSTER_AUTHORIZATION_FAILED,error=NOT_CONTROLLER times=always"
     report = await aevery_fault(unregister_first, register=STALE_CONTROLLERS, faults=faults)
@@ -156,6 +160,7 @@ async def test_plus_joins_two_faults_in_one_case(autojump_clock: trio.testing.Mo
     assert result.outcome == Outcome.SAME
 
 
+@pytest.mark.extended
 async def test_seed_determines_the_random_pairs(autojump_clock: trio.testing.MockClock) -> None:
     options = {"register": STALE_CONTROLLERS, "seed": 7, "faults": "elect,drop=after", "pairs": 5}
     first = await aevery_fault(unregister_with_retries, **options)
@@ -187,6 +192,7 @@ def test_pytest_failure_counts_as_a_failure_of_the_client() -> None:
     assert "unregistration failed" in report.wrong[0].output
 
 
+@pytest.mark.extended
 def test_lost_response_to_the_brokers_envelope_is_a_false_failure() -> None:
     def unregister_through_broker(cluster: MockCluster) -> None:
         with blocking.AdminClient(bootstrap_servers=cluster.bootstrap_server) as admin:

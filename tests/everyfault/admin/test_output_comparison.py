@@ -23,6 +23,7 @@ KILLED_ID = 3000
 ARGUMENTS = ("--faults", "delay=0.001,drop=before", "--", *CLIENT_COMMAND)
 
 
+@pytest.mark.extended
 def test_command_that_hides_a_failure_passes_with_a_notice_if_the_comparison_is_off(tmp_path):
     plain = run_every_fault("--no-compare-output", "--html", str(tmp_path / "page.html"), *ARGUMENTS)
     assert plain.returncode == 0
@@ -30,6 +31,7 @@ def test_command_that_hides_a_failure_passes_with_a_notice_if_the_comparison_is_
     assert "only the exit code was judged" in (tmp_path / "page.html").read_text()
 
 
+@pytest.mark.extended
 def test_compare_output_finds_a_command_that_hides_a_failure():
     report = json.loads(run_every_fault("--compare-output", "--format", "json", *ARGUMENTS).stdout)
     assert report["judged"] == ["exit-code", "output"]

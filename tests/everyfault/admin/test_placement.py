@@ -3,6 +3,8 @@
 every-fault runs the nodes 3000 to 3002. Node 3000 leads, so it is the one that ``kill`` crashes.
 """
 
+import pytest
+
 from everyfault.cases.outcomes import Outcome
 from kafkaproto.protocol.error_codes import ErrorCode
 from mockcontroller import every_fault
@@ -39,6 +41,7 @@ def test_replicas_that_the_controller_chose_are_not_compared():
     assert result.difference == []
 
 
+@pytest.mark.extended
 def test_different_replication_factor_is_a_false_success():
     result = judge_creation(lambda brokers: {"num_partitions": 1, "replication_factor": len(brokers)})
     assert result.outcome is Outcome.FALSE_SUCCESS

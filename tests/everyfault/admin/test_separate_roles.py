@@ -1,5 +1,7 @@
 """every-fault judges a client on a cluster of separate controllers and brokers."""
 
+import pytest
+
 from everyfault.cases.outcomes import Outcome
 from kafkaproto.client.blocking import AdminClient
 from mockcontroller import every_fault
@@ -25,6 +27,7 @@ def test_a_client_that_retries_passes_the_loss_of_the_leader():
     assert [result.outcome for result in report.results] == [Outcome.SAME] * 2
 
 
+@pytest.mark.extended
 def test_offline_partitions_are_moved_to_a_broker_to_find_the_cause_of_a_failure():
     def ask_first_broker(mock):
         server, *_ = mock.bootstrap_server.split(",")

@@ -41,6 +41,7 @@ def test_a_failing_setup_ends_the_run():
         every_fault(read_metadata, setup=fail, **BROKER_OPTIONS)
 
 
+@pytest.mark.extended
 def test_a_setup_command_changes_what_the_command_finds():
     """The setup unregisters controller 9990, so the same command then fails even without a fault."""
     result = run_every_fault(
@@ -50,6 +51,7 @@ def test_a_setup_command_changes_what_the_command_finds():
     assert "without any fault it exits with 1" in result.stderr
 
 
+@pytest.mark.extended
 def test_a_setup_command_needs_an_address():
     assert "--setup: the command must contain" in run_every_fault("--setup", "true", "--", *UNREGISTER_COMMAND).stderr
 

@@ -33,6 +33,7 @@ def list_once(mock):
     return list_topics(mock, attempts=1)
 
 
+@pytest.mark.extended
 def test_default_trial_finds_an_empty_list_after_a_lost_request_or_response():
     report = every_fault(list_once, **OPTIONS)
 
@@ -71,6 +72,7 @@ def test_comparison_can_be_turned_off():
     assert "only the exit code was judged" in str(report)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("compare_output", "wrong_count"), [(None, 1), (False, 0)])
 def test_command_is_compared_unless_that_is_turned_off(compare_output, wrong_count):
     report = every_fault(CLIENT_COMMAND, faults="drop=after", compare_output=compare_output)

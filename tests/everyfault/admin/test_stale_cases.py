@@ -21,6 +21,7 @@ pytest_plugins = ["pytester"]
 CASE = "stale-read@AlterClientQuotas#1"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("is_patient", "seconds", "shown"), [(False, 60, "false-failure 20/20"), (True, 0.05, "ok")])
 def test_only_a_client_that_reads_once_is_wrong(is_patient, seconds, shown):
     report = every_fault(
@@ -31,6 +32,7 @@ def test_only_a_client_that_reads_once_is_wrong(is_patient, seconds, shown):
     assert not report.advisories
 
 
+@pytest.mark.extended
 def test_default_case_only_warns(tmp_path):
     report = every_fault(set_quota, **BROKERS)
     write_junit(report, tmp_path / "junit.xml", "quota")
@@ -43,6 +45,7 @@ def test_default_case_only_warns(tmp_path):
     assert (tmp_path / "junit.xml").read_text().count("<testcase") == 14
 
 
+@pytest.mark.extended
 def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(f"""
@@ -93,6 +96,7 @@ def test_early_read_does_not_stand_for_a_late_one(last_time, stale_count, reques
     assert len(list(warn_of_late_reads([result], requests))) == warning_count
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("faults", ["stale-read=60+drop=before@AlterClientQuotas#1", "stale-read=60 node=3000"])
 def test_lag_follows_a_retry_and_may_name_its_broker(faults):
     assert every_fault(set_quota, faults=faults, **BROKERS).wrong
@@ -109,6 +113,7 @@ def test_lag_that_outlasts_the_timeout_is_rejected():
         every_fault(set_quota, faults="stale-read=90", **BROKERS)
 
 
+@pytest.mark.extended
 def test_pairs_have_the_lag_only_at_writes():
     report = every_fault(set_quota, faults="stale-read,drop=after@ApiVersions", pairs=100, **BROKERS)
 
@@ -125,6 +130,7 @@ def test_client_of_controllers_cannot_pass_without_being_tested():
         every_fault(create_quota, faults="stale-read")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "command",
     [

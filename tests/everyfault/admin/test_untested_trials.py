@@ -16,6 +16,7 @@ def list_topics(mock):
     send(get_server(mock), "Metadata", version=9, topics=None)
 
 
+@pytest.mark.extended
 def test_command_exits_with_2(tmp_path):
     unmet_case = "delay=0.001@UnregisterController#1+drop=after@UnregisterController#2"
     options = ("--register", "9990=4.0", "--faults", unmet_case, "--junit-xml", str(tmp_path / "junit.xml"))

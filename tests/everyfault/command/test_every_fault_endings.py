@@ -66,6 +66,7 @@ def default_hangup():
     signal.signal(signal.SIGHUP, previous_handler)
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("default_hangup")
 @pytest.mark.parametrize("number", [signal.SIGINT, signal.SIGTERM, signal.SIGHUP])
 def test_signal_ends_the_command_and_keeps_a_wrong_run(number):
@@ -81,6 +82,7 @@ def test_signal_ends_the_command_and_keeps_a_wrong_run(number):
     assert process.returncode == 128 + number
 
 
+@pytest.mark.extended
 def test_signal_before_the_first_case_gives_no_report():
     with pause_at_run(1) as (process, client):
         process.terminate()
@@ -91,6 +93,7 @@ def test_signal_before_the_first_case_gives_no_report():
     assert "no case ran" in stderr
 
 
+@pytest.mark.extended
 @pytest.mark.usefixtures("default_hangup")
 def test_files_are_written_after_the_terminal_has_closed(tmp_path):
     terminal, device = os.openpty()
@@ -117,6 +120,7 @@ def test_signal_during_the_reports_discards_none(number, tmp_path, monkeypatch, 
     assert capsys.readouterr().out.endswith("none wrong\n")
 
 
+@pytest.mark.extended
 def test_sigterm_ends_a_report_that_has_no_reader(tmp_path):
     for name in ("r.xml", "r.html"):
         os.mkfifo(name)
@@ -128,6 +132,7 @@ def test_sigterm_ends_a_report_that_has_no_reader(tmp_path):
         assert process.wait(30) == -signal.SIGTERM
 
 
+@pytest.mark.extended
 def test_hangup_is_ignored_under_nohup():
     with pause_at_run(3, *RIGHT, prefix=["nohup"]) as (process, client):
         process.send_signal(signal.SIGHUP)
@@ -135,6 +140,7 @@ def test_hangup_is_ignored_under_nohup():
         assert process.wait(30) == 0
 
 
+@pytest.mark.extended
 def test_fail_fast_cancels_the_parallel_cases(capsys):
     assert main([*WRONG, "--fail-fast", "--jobs", "2", *build_client()]) == 1
     assert capsys.readouterr().out.endswith(": 1 wrong, 1 not run\n")
@@ -161,6 +167,7 @@ def test_unusable_path_is_rejected_before_the_first_run(path, tmp_path, capsys):
     assert [file.read_text() for file in tmp_path.iterdir()] == ["an earlier report"]
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="needs /dev/full")
 @pytest.mark.parametrize(("faults", "exit_code"), [(RIGHT, 2), (WRONG, 1)])
 def test_other_reports_are_written_if_one_fails(faults, exit_code, tmp_path, capsys):
@@ -185,6 +192,7 @@ def test_failed_first_run_prints_its_lines_without_passwords_and_leaves_no_empty
     assert list(tmp_path.iterdir()) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("compare_output", [False, True])
 @pytest.mark.parametrize(
     "script",

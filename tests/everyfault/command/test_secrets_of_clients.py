@@ -99,6 +99,7 @@ async def can_authenticate(port: int, certificates: Certificates, credentials: S
     return True
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("log_format", ["text", "json"])
 def test_authentication_leaks_no_secret(log_format: str, tmp_path: Path) -> None:
     certificates = Certificates(tmp_path, trustme.CA())

@@ -29,6 +29,7 @@ def test_two_earlier_lines_and_the_later_ones_are_kept(earlier, later, lines):
     assert read(earlier, later) == lines
 
 
+@pytest.mark.extended
 def test_error_is_kept_although_a_long_log_follows():
     assert read("", "ERROR\n" + "debug\n" * 1_000_000).after[0] == "ERROR"
 
@@ -40,6 +41,7 @@ def test_secret_is_hidden_wherever_the_fault_splits_it(split):
     assert [line for line in (*before, *after) if any(part in line for part in SECRET.split())] == []
 
 
+@pytest.mark.extended
 def test_secret_is_hidden_if_the_end_of_the_kept_output_splits_it():
     for padding in range(len(SECRET) + 1):
         assert "Mk7" not in "".join(read("", "x" * padding + f"{SECRET}\n" * 17_000).after)

@@ -271,6 +271,7 @@ def test_message_that_only_mentions_a_secret_stays(text):
     assert hide(text) == text
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("start", "piece"),
     [("", "token"), ("token", " "), ("token=", "\\"), ("token=x", ","), ("token=x", "&a"), ("", "://a"), ("", " --a")],

@@ -156,6 +156,7 @@ def check_bad_keys(shape):
         assert re.fullmatch(shape.id_pattern, first["id"])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("id_name", IDS)
 @pytest.mark.parametrize("format_name", ["Avro", "Protobuf"])
 def test_invented_records_decode_and_differ_only_in_their_ids(format_name, id_name):

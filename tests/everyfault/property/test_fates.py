@@ -5,6 +5,8 @@ from collections import Counter
 from random import Random
 from typing import NamedTuple
 
+import pytest
+
 from everyfault.application.model.settings import DeliverySettings
 from everyfault.application.model.sources import ACCEPTED_CALLS
 from everyfault.application.trial import Trial
@@ -137,6 +139,8 @@ async def verify_variations(name, trial):
     return variations
 
 
+@pytest.mark.core
+@pytest.mark.extended
 async def test_no_correct_service_is_accused_and_no_loss_is_silent(seed):
     counts = Counter()
     for number in range(TRIAL_COUNT):

@@ -80,6 +80,7 @@ def test_markup_is_escaped_and_terminal_codes_are_removed(tmp_path):
     assert "\x1b" not in page
 
 
+@pytest.mark.extended
 def test_overlapping_entries_of_faults_select_a_case_once():
     faults = "elect@ApiVersions,elect@ApiVersions#1"
     report = every_fault(unregister_without_retries, register=[f"{STALE_ID}=4.0"], faults=faults)

@@ -6,6 +6,8 @@ import pytest
 
 from .planted_secrets import MARKER, PRINT_SETTINGS, check_all_forms, plant_command, plant_variables, run_pytest
 
+pytestmark = pytest.mark.extended
+
 pytest_plugins = ["pytester"]
 
 ADMIN_CLIENT = f"""{PRINT_SETTINGS}
@@ -17,6 +19,7 @@ print("done" if response else settings)
 """
 
 
+@pytest.mark.core
 def test_no_report_on_an_admin_client_has_a_marker(pytester, monkeypatch, capsys):
     options = {"faults": "drop=before", "compare_output": True}
 

@@ -26,6 +26,7 @@ def three_brokers():
         yield cluster
 
 
+@pytest.mark.extended
 def test_restarted_broker_rejoins_every_isr(three_brokers):
     server = three_brokers.node(1).bootstrap_server
     # The ISR changes of this many partitions take three batches.

@@ -40,6 +40,7 @@ async def test_a_killed_broker_is_fenced_after_a_whole_session(uptime_s, autojum
         assert state.committed.brokers[2].fenced
 
 
+@pytest.mark.extended
 def test_each_start_gives_a_new_epoch_and_only_a_new_directory_a_new_id(cluster):
     first = inspect_cluster(bootstrap_controllers=cluster.bootstrap).brokers[2]
 

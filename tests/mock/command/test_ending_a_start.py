@@ -36,6 +36,7 @@ sys.exit(main.main(sys.argv[2:]))
 CONTROL_PORT = ["--control", "127.0.0.1:0"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("closes_stdin", [False, True], ids=["SIGTERM", "stdin"])
 @pytest.mark.parametrize(("phase", "options"), [("load", []), ("commit", []), ("commit", CONTROL_PORT)])
 def test_stuck_start_ends_with_0(tmp_path: Path, phase: str, options: list[str], closes_stdin: bool) -> None:

@@ -13,6 +13,7 @@ from tests.mock.command.socket_client import describe_cluster
 from tests.support.mocks.controller_process import TIMEOUT_S, MockProcess
 
 
+@pytest.mark.extended
 def test_ready_line_is_the_only_one_on_stdout() -> None:
     with MockProcess("--node-id", "7", "--cluster-id", "a-cluster-of-my-own-22") as mock:
         assert list(mock.ready) == ["event", "bootstrap_controller", "cluster_id", "node_id"]
@@ -31,6 +32,7 @@ def test_ready_line_is_the_only_one_on_stdout() -> None:
     assert result.stdout == ""
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("signal_number", [signal.SIGTERM, signal.SIGINT])
 def test_signal_exits_with_0(signal_number: signal.Signals) -> None:
     with MockProcess() as mock:
@@ -40,6 +42,7 @@ def test_signal_exits_with_0(signal_number: signal.Signals) -> None:
     assert result.stderr == ""
 
 
+@pytest.mark.extended
 def test_signal_exits_while_clients_are_connected() -> None:
     with MockProcess() as mock, socket.create_connection(("127.0.0.1", mock.port), timeout=TIMEOUT_S) as client:
         partial_length_prefix = b"\x00\x00"
@@ -75,12 +78,14 @@ def start_and_read_cluster_id(*, seed: int) -> str:
         return mock.ready["cluster_id"]
 
 
+@pytest.mark.extended
 def test_seed_determines_the_cluster_id() -> None:
     cluster_id = start_and_read_cluster_id(seed=1)
     assert start_and_read_cluster_id(seed=1) == cluster_id
     assert start_and_read_cluster_id(seed=2) != cluster_id
 
 
+@pytest.mark.extended
 def test_without_a_seed_every_start_is_another_cluster() -> None:
     with MockProcess() as first, MockProcess() as second:
         assert first.ready["cluster_id"] != second.ready["cluster_id"]

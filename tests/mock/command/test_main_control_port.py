@@ -9,9 +9,12 @@ import json
 import subprocess
 import urllib.request
 
+import pytest
+
 from tests.support.mocks.controller_process import COMMAND, TIMEOUT_S, MockProcess, run_mock_controller
 
 
+@pytest.mark.extended
 def test_mock_is_controlled_over_http() -> None:
     """The control port is also available without the ``serve`` command."""
     with MockProcess("--control", "127.0.0.1:0", "--register", "9990=4.0") as mock:
@@ -20,6 +23,7 @@ def test_mock_is_controlled_over_http() -> None:
         assert mock.end().returncode == 0
 
 
+@pytest.mark.extended
 def test_serve_exits_when_stdin_is_closed() -> None:
     command = [*COMMAND, "serve", "--end-with-stdin"]
     result = subprocess.run(command, input="", capture_output=True, text=True, timeout=TIMEOUT_S, check=True)

@@ -56,6 +56,7 @@ def read_ready_port(process: subprocess.Popen[str]) -> int:
     return int(port)
 
 
+@pytest.mark.extended
 def test_closed_stdout_pipe_is_not_an_error() -> None:
     port = reserve_port()
     reader, writer = os.pipe()
@@ -79,6 +80,7 @@ def send_requests(port: int, times: int) -> None:
             stream.read(int.from_bytes(stream.read(LENGTH_BYTES), "big"))
 
 
+@pytest.mark.extended
 def test_unread_log_blocks_neither_requests_nor_signals() -> None:
     """The stderr pipe is full after about 700 requests."""
     command = [*COMMAND, "--listen", "127.0.0.1:0"]
@@ -103,6 +105,7 @@ def open_full_pipe() -> tuple[int, int]:
     return reader, writer
 
 
+@pytest.mark.extended
 def test_full_stdout_pipe_does_not_block_startup() -> None:
     reader, writer = open_full_pipe()
     port = reserve_port()
@@ -115,6 +118,7 @@ def test_full_stdout_pipe_does_not_block_startup() -> None:
     assert process.returncode == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("descriptor", [0, 1, 2], ids=["stdin", "stdout", "stderr"])
 def test_missing_standard_stream_is_replaced_by_the_null_device(descriptor: int, tmp_path: Path) -> None:
     """Otherwise output for the stream would go to a client, or into the metadata log."""

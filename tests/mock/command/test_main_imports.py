@@ -69,6 +69,7 @@ def modules() -> list[str]:
     return ast.literal_eval(result.stdout)
 
 
+@pytest.mark.extended
 def test_startup_imports_no_unneeded_library(modules):
     assert "encodings.idna" not in modules, "an IP address needs no tables of international names"
     loaded = {name.partition(".")[0] for name in modules}

@@ -19,6 +19,7 @@ from tests.support.mocks.controller_process import TIMEOUT_S, MockProcess, run_m
 DEFAULT_NODE_ID = 3000
 
 
+@pytest.mark.extended
 def test_port_in_use_prints_one_line_and_exits_with_1() -> None:
     with MockProcess() as mock:
         address = str(mock.ready["bootstrap_controller"])
@@ -36,12 +37,14 @@ def test_unknown_host_prints_one_line_and_exits_with_1() -> None:
     assert result.stderr.startswith("mock-controller: can't listen on no-such-host.invalid:0: ")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [["--super-users", "User:ANONYMOUS"], ["--allow-everyone-if-no-acl-found"]])
 def test_options_can_authorize_the_anonymous_user(options: list[str]) -> None:
     with MockProcess("--authorizer", "standard", *options) as mock:
         assert describe_cluster(mock.port).error_code == ErrorCode.NONE
 
 
+@pytest.mark.extended
 def test_clients_get_the_advertised_address() -> None:
     with MockProcess("--advertise", "controller.example:19093") as mock:
         (node,) = describe_cluster(mock.port).brokers
@@ -50,17 +53,20 @@ def test_clients_get_the_advertised_address() -> None:
         assert mock.ready["bootstrap_controller"] == f"127.0.0.1:{mock.port}"
 
 
+@pytest.mark.extended
 def test_advertised_port_0_means_the_bound_port() -> None:
     with MockProcess("--advertise", "localhost:0") as mock:
         assert [(node.host, node.port) for node in describe_cluster(mock.port).brokers] == [("localhost", mock.port)]
 
 
+@pytest.mark.extended
 def test_wildcard_is_reached_by_loopback() -> None:
     with MockProcess("--listen", "0.0.0.0:0", "--advertise", "127.0.0.1:0") as mock:
         assert mock.ready["bootstrap_controller"] == f"127.0.0.1:{mock.port}"
         assert describe_cluster(mock.port).controller_id == DEFAULT_NODE_ID
 
 
+@pytest.mark.extended
 def test_mock_listens_on_ipv6() -> None:
     try:
         with socket.socket(socket.AF_INET6) as probe:
@@ -76,6 +82,7 @@ def test_mock_listens_on_ipv6() -> None:
         assert body.brokers[0].host == "::1"
 
 
+@pytest.mark.extended
 def test_connection_and_frame_limits_are_enforced() -> None:
     with MockProcess("--max-connections", "1", "--max-frame-bytes", "5") as mock:
         address = "127.0.0.1", mock.port

@@ -12,6 +12,8 @@ import json
 import re
 import socket
 
+import pytest
+
 from kafkaproto.messages import (
     ApiVersionsRequest,
     UnregisterControllerRequest,
@@ -22,6 +24,7 @@ from tests.mock.command.socket_client import describe_cluster, send_request
 from tests.support.mocks.controller_process import TIMEOUT_S, MockProcess
 
 
+@pytest.mark.extended
 def test_each_request_is_one_line_of_text() -> None:
     """The patched Kafka 4.2 that the mock simulates calls UnregisterController's API key DecommissionController."""
     with MockProcess("--release", "4.2", "--metadata-version", "3.7-IV0", "--register", "9990=4.0") as mock:
@@ -42,6 +45,7 @@ def test_each_request_is_one_line_of_text() -> None:
     assert third == "- DecommissionController v0 CONTROLLER_ID_NOT_REGISTERED"
 
 
+@pytest.mark.extended
 def test_denied_request_is_rejected_and_logged() -> None:
     """One log line gives the principal, the operation and the reason."""
     with MockProcess("--authorizer", "standard", "--super-users", "User:admin;User:kafka") as mock:
@@ -51,6 +55,7 @@ def test_denied_request_is_rejected_and_logged() -> None:
     assert len([line for line in log.splitlines() if denial in line]) == 1
 
 
+@pytest.mark.extended
 def test_each_request_is_one_line_of_json() -> None:
     with MockProcess("--log-format", "json") as mock:
         send_request(mock.port, ApiVersionsRequest(client_software_name="x", client_software_version="1"), version=4)

@@ -39,6 +39,7 @@ def list_broker_events(mock: MockController) -> list[str]:
     return events
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("signal_number", [signal.SIGTERM, signal.SIGINT])
 def test_broker_registers_unfences_and_shuts_down_on_a_signal(signal_number: signal.Signals) -> None:
     with running() as mock, running_broker_process("-C", mock.bootstrap, "--id", "5") as process:
@@ -62,6 +63,7 @@ def test_broker_registers_unfences_and_shuts_down_on_a_signal(signal_number: sig
         assert "stopped: controlled shutdown completed" in process.log()
 
 
+@pytest.mark.extended
 def test_stay_fenced_option_keeps_the_broker_fenced() -> None:
     with (
         running() as mock,
@@ -74,6 +76,7 @@ def test_stay_fenced_option_keeps_the_broker_fenced() -> None:
         assert "unfenced" not in list_broker_events(mock)
 
 
+@pytest.mark.extended
 def test_controlled_shutdown_timeout_exits_with_1() -> None:
     with (
         running() as mock,
@@ -85,6 +88,7 @@ def test_controlled_shutdown_timeout_exits_with_1() -> None:
         assert "stopped: controlled shutdown timed out" in process.log()
 
 
+@pytest.mark.extended
 def test_signal_before_registration_exits_with_0() -> None:
     with reserve_address() as closed_address, running_broker_process("-C", closed_address, "--id", "1") as process:
         poll_until(lambda: f"can't reach {closed_address}" in process.log())
@@ -92,6 +96,7 @@ def test_signal_before_registration_exits_with_0() -> None:
         assert "stopped: it was not registered yet" in process.log()
 
 
+@pytest.mark.extended
 def test_rejected_registration_is_reported_in_one_line() -> None:
     with running() as mock:
         code, out, err = run("-C", mock.bootstrap, "--id", "5", "--cluster-id", "another", "--log-level", "error")
@@ -134,6 +139,7 @@ def resign_leadership(cluster) -> None:
     cluster.resign()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("depose_leader", [resign_leadership, kill_leader])
 def test_broker_follows_a_new_leader_without_registering_again(depose_leader) -> None:
     with running_cluster(nodes="3000=4.4,3001=4.4,3002=4.4") as cluster:
@@ -171,6 +177,7 @@ def test_help_explains_exit_codes_examples_and_static_configs(capsys: pytest.Cap
         assert phrase in text
 
 
+@pytest.mark.extended
 def test_broker_authenticates_with_client_properties() -> None:
     with running(tls="auto", sasl_user="alice=wonderland") as mock:
         options = ("-C", mock.bootstrap, "--id", "7", "--command-config")
@@ -179,6 +186,7 @@ def test_broker_authenticates_with_client_properties() -> None:
             assert process.end().code == 0
 
 
+@pytest.mark.extended
 def test_invalid_client_properties_are_reported_without_the_password(tmp_path: Path) -> None:
     """An unknown setting is a warning, and failed authentication ends the broker at once."""
     with running(tls="auto", sasl_user="alice=wonderland") as mock:
@@ -194,6 +202,7 @@ def test_invalid_client_properties_are_reported_without_the_password(tmp_path: P
         assert "looking-glass" not in error
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("setting", ["controller.quorum.bootstrap.servers=", "controller.quorum.voters=3000@"])
 def test_config_alone_registers_at_a_mock(tmp_path, setting):
     with running() as mock:

@@ -12,6 +12,8 @@ import contextlib
 import io
 from pathlib import Path
 
+import pytest
+
 from kafkaproto.protocol.api_keys import ApiKey
 from kafkaproto.tools.inspect import dump_log
 from mockcontroller import running
@@ -51,6 +53,7 @@ def check_log_on_disk(data_dir: Path) -> None:
     assert not any(CANARY.encode() in file.read_bytes() for file in data_dir.rglob("*") if file.is_file())
 
 
+@pytest.mark.extended
 def test_static_configs_reach_the_log_without_the_values_of_secrets(tmp_path: Path) -> None:
     path = tmp_path / "server.properties"
     path.write_text(f"node.id=5\nlog.segment.bytes=20000000\n{SECRET_PROPERTIES}")
@@ -74,6 +77,7 @@ def test_static_configs_reach_the_log_without_the_values_of_secrets(tmp_path: Pa
     check_log_on_disk(tmp_path / "data")
 
 
+@pytest.mark.extended
 def test_version_4_broker_registers_without_static_configs() -> None:
     with (
         running(static_configs=True) as mock,

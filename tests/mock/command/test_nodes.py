@@ -33,6 +33,7 @@ def _parse_port(address: str) -> int:
     return int(port)
 
 
+@pytest.mark.extended
 def test_ready_line_and_every_node_list_all_addresses() -> None:
     with MockProcess("--nodes", NODES, "--cluster-id", "three", "--register", "9990=4.0") as mock:
         assert list(mock.ready) == ["event", "bootstrap_controller", "cluster_id", "node_id", "nodes"]
@@ -53,6 +54,7 @@ def test_ready_line_and_every_node_list_all_addresses() -> None:
     assert result.stdout == ""
 
 
+@pytest.mark.extended
 def test_each_node_has_the_apis_of_its_release_and_behaviour() -> None:
     """Kafka 4.4 has UnregisterController. The patched 4.2 uses the same API key for decommissioning."""
     with MockProcess("--nodes", NODES) as mock:
@@ -72,6 +74,7 @@ def _listen_after_a_reserved_port() -> socket.socket:
     pytest.fail("found no two consecutive free ports")
 
 
+@pytest.mark.extended
 def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() -> None:
     with _listen_after_a_reserved_port() as taken:
         _, taken_port = taken.getsockname()
@@ -83,6 +86,7 @@ def test_first_node_takes_the_given_port_and_the_others_the_next_free_ports() ->
         assert taken_port not in ports
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("option", "key"), [("--broker-listen", "bootstrap_server"), ("--control", "control")])
 def test_later_nodes_skip_the_port_of_another_option(option: str, key: str) -> None:
     first, second = reserve_adjacent_addresses()
@@ -91,6 +95,7 @@ def test_later_nodes_skip_the_port_of_another_option(option: str, key: str) -> N
         assert mock.ready[key].split(",")[0].endswith(second)
 
 
+@pytest.mark.extended
 def test_later_nodes_skip_the_port_of_another_named_listener() -> None:
     first, second = reserve_adjacent_addresses()
     listeners = f"listeners=A://{first},B://{second}"
@@ -110,6 +115,7 @@ def test_first_port_in_use_exits_with_1() -> None:
         assert "can't listen" in result.stderr
 
 
+@pytest.mark.extended
 def test_advertised_host_applies_to_all_nodes() -> None:
     with MockProcess("--nodes", NODES, "--advertise", "mock.example:0") as mock:
         response = describe_cluster(_parse_port(mock.ready["nodes"]["3000"]))
@@ -117,6 +123,7 @@ def test_advertised_host_applies_to_all_nodes() -> None:
         assert [(node.host, node.port) for node in response.brokers] == expected
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("nodes", [["--nodes", "3000=4.4"], []], ids=["with --nodes", "default node 3000"])
 def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> None:
     """The mock still serves requests, like a real node that has never had a leader."""
@@ -133,6 +140,7 @@ def test_voters_that_are_absent_and_down_leave_no_majority(nodes: list[str]) -> 
         assert response.error_code == ErrorCode.NOT_CONTROLLER
 
 
+@pytest.mark.extended
 def test_voters_that_are_absent_and_down_may_be_the_minority() -> None:
     with MockProcess("--nodes", NODES, "--voters", "3000,3001,3002,3003", "--absent-voters", "down") as mock:
         assert mock.ready["node_id"] == 3000
@@ -140,6 +148,7 @@ def test_voters_that_are_absent_and_down_may_be_the_minority() -> None:
         assert [node.broker_id for node in response.brokers] == [3000, 3001, 3002]
 
 
+@pytest.mark.extended
 def test_seed_determines_the_cluster_id() -> None:
     ids = set()
     for _ in range(2):
@@ -178,6 +187,7 @@ def test_invalid_options_are_reported_in_one_line(options: list[str], message: s
     assert result.stderr.count("\n") == 1
 
 
+@pytest.mark.extended
 def test_first_node_of_each_role_takes_the_given_port() -> None:
     first, second = reserve_adjacent_addresses()
     with MockProcess("--nodes", separate_roles(), "--listen", first, "--broker-listen", second) as mock:

@@ -18,6 +18,7 @@ def description(port: ControlPortClient):
     return port.request("GET", "/openapi.json").body
 
 
+@pytest.mark.extended
 def test_description_is_valid_openapi(description) -> None:
     validate(description)
 

@@ -96,6 +96,7 @@ def test_invalid_option_gets_status_400_and_its_reason(token_port: ControlPortCl
     assert error in response.body["error"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", OPTIONS)
 def test_no_value_of_an_option_is_an_internal_error(token_port: ControlPortClient, name, tmp_path, monkeypatch) -> None:
     # A text may name a directory that the mock creates.
@@ -123,6 +124,7 @@ def iter_odd_requests(operation, number):
                     yield f"{path}?{name}={quoted}", None
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "operation",
     [operation for operation in OPERATIONS if "{number}" in operation.path],
@@ -135,6 +137,7 @@ def test_no_parameter_of_a_route_is_an_internal_error(operation) -> None:
             assert port.request(operation.method, path, body).status < 500, ascii((path, body))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", ["config", "scenario", "config_constraints", "override", "properties"])
 def test_no_value_is_an_internal_error_of_the_check_for_files(port: ControlPortClient, name: str) -> None:
     for value in ODD_VALUES:

@@ -47,6 +47,7 @@ def test_healthy_cluster_has_no_finding(start):
     assert "Warnings" not in get("/upgrade")["lines"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("nodes", [NODES, "1=4.4,2=4.4,3=4.0", "3=4.4"], ids=["follower", "older release", "only node"])
 def test_only_step_for_a_paused_node_is_to_resume_it(start, nodes):
     get = start("3/pause", nodes=nodes, metadata_version="4.0", broker_listen="127.0.0.1:0")

@@ -140,6 +140,7 @@ def get_version_ranges(peer: Peer):
     return peer.controller.gates["controller"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [{}, NO_PERMISSIONS], ids=["without an authorizer", "without permissions"])
 @pytest.mark.parametrize("nested", [False, True], ids=["empty nested arrays", "large nested arrays"])
 async def test_work_is_linear_in_the_request_size(options: Mapping[str, object], nested: bool) -> None:
@@ -153,6 +154,7 @@ async def test_work_is_linear_in_the_request_size(options: Mapping[str, object],
     assert {name: factor for name, factor in growth.items() if factor > MAX_GROWTH} == {}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [SUPER_USER, NO_PERMISSIONS], ids=["with all permissions", "without permissions"])
 async def test_work_is_linear_in_the_cluster_size(options: Mapping[str, object]) -> None:
     """Ten times as many topics, ACLs and registrations, and a request about ten times as many of them."""

@@ -97,6 +97,7 @@ def test_metadata_has_the_advertised_address() -> None:
         assert list_brokers(mock.bootstrap_server) == {DEFAULT_NODE_ID: f"mock.example:{port}"}
 
 
+@pytest.mark.extended
 def test_each_node_is_a_broker_until_its_session_expires() -> None:
     with running_cluster(nodes=NODES, broker_listen=ANY_PORT, broker_session_timeout_ms=100) as cluster:
         servers = dict(zip(cluster.nodes, cluster.bootstrap_server.split(","), strict=True))

@@ -22,6 +22,7 @@ def test_action_returns_with_the_next_leader_in_office(action: str, arguments: l
         assert cluster.active_id == leader_id
 
 
+@pytest.mark.extended
 def test_admin_client_finds_the_next_leader_after_it_has_seen_none() -> None:
     with (
         running_cluster(nodes=NODES, leaderless_ms=600, controller_quorum_fetch_timeout_ms=100) as cluster,

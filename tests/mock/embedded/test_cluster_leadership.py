@@ -39,6 +39,7 @@ def test_resignation_elects_the_next_voter(make_mock_cluster: MakeMockCluster) -
     assert cluster.resign() == 3002
 
 
+@pytest.mark.extended
 def test_killing_the_active_node_elects_another(make_mock_cluster: MakeMockCluster) -> None:
     cluster = make_mock_cluster(nodes="3000=4.4,3001=4.4,3002=4.4")
     assert cluster.kill(3000) == NO_LEADER
@@ -112,6 +113,7 @@ def test_failed_commit_at_a_new_leader_writes_nothing_and_leaves_the_cluster_usa
     assert cluster.resign() == 3000
 
 
+@pytest.mark.extended
 async def test_client_follows_the_leader_changes_of_an_async_handle(make_mock_cluster: AsyncMakeMockCluster) -> None:
     """Requirements D16 and D19."""
     cluster = await make_mock_cluster(nodes=MIXED_NODES, register=[f"{STALE_ID}=4.0"])

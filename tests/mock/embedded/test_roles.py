@@ -89,6 +89,7 @@ def test_brokers_observe_the_log_and_keep_their_directory_ids(cluster):
     assert ZERO_UUID not in {one.directory_id for one in after.observers}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("action", ["kill", "stop", "pause"])
 def test_a_broker_forwards_to_the_successor_of_a_lost_leader(cluster, action):
     getattr(cluster, action)(1)
@@ -99,6 +100,7 @@ def test_a_broker_forwards_to_the_successor_of_a_lost_leader(cluster, action):
     assert list_broker_ids(cluster) == BROKER_IDS
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("leave", "come_back"), [("kill", "start"), ("stop", "start"), ("pause", "resume")])
 def test_a_broker_is_fenced_and_returns_to_the_isr(cluster, leave, come_back):
     getattr(cluster, leave)(11)

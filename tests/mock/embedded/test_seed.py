@@ -38,12 +38,14 @@ def test_same_seed_gives_the_same_distinct_ids():
     assert len(set(ids)) == len(ids)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seeds", [(7, 8), (None, None)], ids=["another seed", "no seed"])
 def test_other_runs_share_no_id(seeds):
     first, second = map(draw_ids_in_new_cluster, seeds)
     assert set(first).isdisjoint(second)
 
 
+@pytest.mark.extended
 def test_reset_repeats_the_ids_of_a_seed():
     with running_cluster(**OPTIONS, seed=7) as cluster:
         ids = draw_ids(cluster)

@@ -30,6 +30,7 @@ def unregistration():
         return SimpleNamespace(failures=failures, process=mock.end())
 
 
+@pytest.mark.extended
 def test_each_matching_fault_fails_one_attempt(unregistration) -> None:
     injected_error, failed_commit = unregistration.failures
     assert "NOT_CONTROLLER" in str(injected_error)

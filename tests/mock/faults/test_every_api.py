@@ -82,6 +82,7 @@ async def send_for_errors(cluster: AsyncMockCluster, sample: SampleExchange) -> 
         return errors_of(sample.decode(await client.receive()))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("action", CHECKS_BY_ACTION)
 async def test_action_has_its_effect_on_every_api(action: str, autojump_clock: trio.testing.MockClock) -> None:
     checked_samples = []
@@ -98,6 +99,7 @@ async def test_action_has_its_effect_on_every_api(action: str, autojump_clock: t
     assert listeners_with_writes == set(LISTENER_KINDS)
 
 
+@pytest.mark.extended
 async def test_every_batched_api_can_fail_one_item_even_with_lag(autojump_clock: trio.testing.MockClock) -> None:
     async with arunning_cluster(nodes="3000=4.4", **OPTIONS) as cluster:
         batched_samples = [sample for sample in await collect_samples(cluster) if find_first_item(sample) is not None]
@@ -109,6 +111,7 @@ async def test_every_batched_api_can_fail_one_item_even_with_lag(autojump_clock:
             await cluster.reset()
 
 
+@pytest.mark.extended
 async def test_lag_triggers_on_every_broker_api_and_changes_no_error(autojump_clock: trio.testing.MockClock) -> None:
     """test_lag.py checks that the metadata is stale."""
     hits_by_listener = {"broker": 1, "controller": 0}

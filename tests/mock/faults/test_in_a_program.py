@@ -113,6 +113,7 @@ def test_wait_for_more_hits_times_out_with_the_actual_count() -> None:
             fault.wait(timeout=0, hits=2)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("action", "leader_ids", "running_ids"),
     [

@@ -35,11 +35,13 @@ def check_case(case, release, listener):
             exchange.check(broker if listener == "broker" else controller)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("case", cases.CASES)
 def test_a_request_gets_the_errors_of_kafka(case):
     check_case(case, "4.4", "controller")
 
 
+@pytest.mark.extended
 def test_a_broker_passes_on_the_errors():
     check_case(cases.create_topics_counts_topics_and_partitions, "4.4", "broker")
 
@@ -53,6 +55,7 @@ def test_an_older_release_adds_the_partitions_that_fit_and_logs_the_cause(caplog
     assert "needs more than 10000 records" in caplog.text
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux enforces a limit on the address space")
 @pytest.mark.parametrize(
     ("release", "error"), [("4.4", ErrorCode.POLICY_VIOLATION), ("4.3", ErrorCode.UNKNOWN_SERVER_ERROR)]

@@ -104,6 +104,7 @@ def test_import_error_in_a_handler_module_is_raised_on_every_lookup(handler_file
             handler_of(ApiKey.BEGIN_QUORUM_EPOCH)
 
 
+@pytest.mark.extended
 def test_handlers_are_found_in_a_zipped_package(tmp_path):
     server_directory = Path(handlers.__path__[0]).parents[1]
     archive = shutil.make_archive(str(tmp_path / "server"), "zip", server_directory, "mockcontroller")

@@ -54,6 +54,7 @@ async def send_and_leave(port: int, frames: Iterable[bytes]) -> None:
             await client.send_all(frame)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("cause", ["pause", "held commits", "hold fault", "no leader"])
 async def test_sockets_are_released_and_their_requests_are_handled_later(cause: str) -> None:
     async with arunning_cluster(nodes="1=4.4,2=4.4", broker_listen="127.0.0.1:0") as cluster:
@@ -109,6 +110,7 @@ async def test_release_keeps_unread_requests_and_a_recent_half_closed_client(nur
     assert 1000 in controller.handled
 
 
+@pytest.mark.extended
 def test_clients_of_a_paused_node_leave_descriptors_for_a_healthy_node() -> None:
     options = ["--listen=127.0.0.1:0", "--nodes=1=4.4,2=4.4,3=4.4", "--control=127.0.0.1:0", "--log-level=error"]
     command = ["sh", "-c", 'ulimit -n 128; exec "$@"', "sh", *COMMAND, *options]

@@ -83,6 +83,7 @@ def _is_caused_by_eof(event: Event) -> bool:
     return isinstance(event, CloseEvent) and (event.by_peer or "in the middle of a frame" in event.reason)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("seed", SEEDS)
 def test_damaged_pipeline_gives_the_same_events_in_any_pieces(seed: int) -> None:
     rng = random.Random(seed)

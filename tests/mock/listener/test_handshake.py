@@ -114,6 +114,7 @@ async def check_request_is_served(client: Client, *, correlation_id: int) -> Non
     await client.expect(build_responses(correlation_id))
 
 
+@pytest.mark.extended
 async def test_no_unauthenticated_request_reaches_the_controller(autojump_clock: trio.testing.MockClock) -> None:
     controller = PrincipalRecorder()
     server = build_server(controller)

@@ -42,6 +42,7 @@ def encode_in_highest_version(schemas, name, **fields):
     return schemas.encode_request(message, message.schema().valid_versions.highest, client_instance_id=INSTANCE_ID)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("release", RELEASES)
 @pytest.mark.parametrize("listener", ["bootstrap", "bootstrap_server"])
 def test_client_of_trunk_gets_the_versions_after_one_retry(make_mock_controller, next_schemas, release, listener):

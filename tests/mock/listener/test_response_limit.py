@@ -101,6 +101,7 @@ def test_multiplied_response_closes_the_connection_before_it_is_encoded(name, en
     assert record.exc_info is None
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", MULTIPLIED)
 def test_response_may_have_exactly_the_size_of_the_limit(name):
     def exchange_with(**options):
@@ -128,6 +129,7 @@ def test_repeated_reassignments_close_the_connection_before_they_are_encoded(enc
     assert "ListPartitionReassignmentsResponse" not in encoded_names
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("fault", [(), ["DeleteAcls delay=0.001"], ["Envelope delay=0.001"]])
 @pytest.mark.parametrize("is_enveloped", [False, True])
 def test_forwarded_deletion_with_a_multiplied_response_deletes_nothing(fault, is_enveloped):
@@ -149,6 +151,7 @@ def test_any_other_response_over_the_limit_closes_the_connection(fault, caplog):
     assert "closed: the response to ApiVersions is over the limit of 10 bytes" in caplog.text
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux can limit the memory of another process")
 def test_default_limit_rejects_a_response_of_700_mb_in_little_memory():
     address_space = 500 * 2**20

@@ -164,6 +164,7 @@ def issue_bare_certificate(certificates, client_context, *, subject=None, key_si
     return certificate
 
 
+@pytest.mark.extended
 async def test_certificate_with_the_subject_of_its_ca_gets_a_remedy_that_works(tmp_path, caplog) -> None:
     certificates = Certificates(tmp_path, trustme.CA(key_type=trustme.KeyType.RSA))
     namesake = ssl_context(certificates.write_trust_store(), server_side=False)

@@ -213,6 +213,7 @@ class History:
                 self.acknowledged.append(user)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("driver_type", [HandleDriver, ControlPortDriver])
 def test_concurrent_actions_end_and_lose_no_acknowledged_write(driver_type, caplog):
     write_count = 0

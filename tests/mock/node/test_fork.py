@@ -39,6 +39,7 @@ def create_topic(cluster, name):
     return result.topic_id
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("layout", LAYOUTS)
 def test_fork_has_the_same_log_and_leaders_also_after_its_reset(make_mock_cluster, layout):
     original = make_mock_cluster(**LAYOUTS[layout], topic="orders:6:3")

@@ -116,6 +116,7 @@ async def test_node_serves_while_commits_are_held_and_registers_after_their_rele
     assert error_codes == [ErrorCode.NONE]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("second", ["kill", "stop", "pause"])
 @pytest.mark.parametrize("first", ["start", "elect", "reset"])
 async def test_action_during_another_on_the_same_node_takes_its_turn(first, second):

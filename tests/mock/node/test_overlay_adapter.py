@@ -43,6 +43,7 @@ def overlay_dir(tmp_path: Path) -> Path:
     return tmp_path / "kip"
 
 
+@pytest.mark.extended
 def test_documented_example_runs(tmp_path: Path) -> None:
     with Session(tmp_path) as session:
         Reader(tmp_path, session).read(PAGE)

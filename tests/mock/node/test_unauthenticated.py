@@ -66,6 +66,7 @@ async def attempt_writes(port: int, prefix: bytes, limiter: trio.CapacityLimiter
                 pass
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", ["controller", "broker"])
 async def test_nothing_is_written_without_authentication(kind: str) -> None:
     """Each connection sends an incomplete authentication, then one of the requests, and then two valid writes."""

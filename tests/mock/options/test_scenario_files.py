@@ -14,6 +14,7 @@ from mockcontroller import arunning_cluster, running_cluster
 from mockcontroller.options.scenario import SCHEMA, list_scenarios, read_scenario
 
 
+@pytest.mark.extended
 def test_each_scenario_matches_the_json_schema() -> None:
     schema = json.loads(SCHEMA.read_text("utf-8"))
     for name in list_scenarios():

@@ -50,6 +50,7 @@ def count_node_starts(cache):
     return len((cache / "starts").read_text().splitlines())
 
 
+@pytest.mark.extended
 def test_concurrent_writers_start_one_node(make_tools, tmp_path):
     archive = make_tools().class_archive
     command = [sys.executable, "-c", f"{SCRIPT_PREAMBLE}; archive_writer.ArchiveWriter(kafka).write()"]
@@ -107,6 +108,7 @@ def run_unfinished_writer(make_tools, directory):
         yield tools, owner, alive
 
 
+@pytest.mark.extended
 def test_a_second_writer_neither_waits_nor_starts_a_node(make_tools, tmp_path):
     with run_unfinished_writer(make_tools, tmp_path) as (tools, _, _):
         start_writing(tools).join()
@@ -120,6 +122,7 @@ def check_node_exits(fifo):
     assert readable, "the node still holds the FIFO open"
 
 
+@pytest.mark.extended
 def test_the_node_ends_when_its_owner_exits_and_the_archive_stays_due(make_tools, tmp_path):
     with run_unfinished_writer(make_tools, tmp_path) as (tools, owner, fifo):
         owner.communicate()

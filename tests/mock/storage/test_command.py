@@ -31,6 +31,7 @@ def get_start_error(*options: str | Path, exit_code: int) -> str:
     return line.removeprefix("mock-controller: ")
 
 
+@pytest.mark.extended
 def test_storage_is_imported_only_where_it_is_used() -> None:
     """A mock without a directory must not pay for the import at startup."""
     program = """
@@ -46,6 +47,7 @@ print([name for name in sys.modules if name.startswith(prefixes)])
     assert result.stdout.strip() == "[]"
 
 
+@pytest.mark.extended
 def test_restarted_process_continues_the_directory(tmp_path: Path) -> None:
     with MockProcess("--data-dir", str(tmp_path), "--node-id", "7", "--register", "9990=4.0") as mock:
         cluster_id = mock.ready["cluster_id"]
@@ -65,6 +67,7 @@ def test_restarted_process_continues_the_directory(tmp_path: Path) -> None:
         assert "Traceback" not in result.stderr
 
 
+@pytest.mark.extended
 def test_copy_leaves_its_source_unchanged(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path)
     before = fingerprint_files(root)
@@ -78,6 +81,7 @@ def test_copy_leaves_its_source_unchanged(tmp_path: Path) -> None:
     assert fingerprint_files(root) == before
 
 
+@pytest.mark.extended
 def test_copy_can_run_several_nodes(tmp_path: Path) -> None:
     root = write_cluster_directory(tmp_path)
     with MockProcess("--from", str(root), "--nodes", "2=4.2/patched,3=4.2/vanilla") as mock:
@@ -115,6 +119,7 @@ def test_unusable_directory_exits_with_1(tmp_path: Path) -> None:
     lock.release()
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not hasattr(resource, "prlimit"), reason="this system can't limit another process's files")
 def test_full_disk_rejects_writes_and_keeps_committed_ones(tmp_path: Path) -> None:
     """A limit on the process's file size simulates the full disk."""

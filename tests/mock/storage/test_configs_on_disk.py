@@ -129,6 +129,7 @@ def test_s3_upgrade_can_be_rehearsed_on_a_copy_in_memory(source: Path, constrain
     check_upgrade_rehearsal(source, config_constraints=constraints_file)
 
 
+@pytest.mark.extended
 def test_s3_persistent_copy_keeps_a_rehearsed_upgrade(tmp_path: Path, source: Path, constraints_file: Path) -> None:
     check_upgrade_rehearsal(source, config_constraints=constraints_file, data_dir=tmp_path / "copy")
     with running(static_configs=True, config_constraints=constraints_file, data_dir=tmp_path / "copy") as restarted:

@@ -215,6 +215,7 @@ class LogSimulation:
         self.epoch += 1
 
 
+@pytest.mark.extended
 def test_flushed_batches_survive_any_order_of_events(
     tmp_path_factory: pytest.TempPathFactory, monkeypatch: pytest.MonkeyPatch, seed: int
 ) -> None:

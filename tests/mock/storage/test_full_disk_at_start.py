@@ -63,6 +63,7 @@ def test_control_port_reports_a_conflict_and_keeps_serving(tmp_path: Path, monke
         port.start_cluster(data_dir=str(tmp_path))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [[], ["--control", "127.0.0.1:0"]], ids=["plain", "control port"])
 def test_command_exits_with_1(tmp_path: Path, options: list[str]) -> None:
     """A limit of one block for each file admits the small state files, but not the records of the topic."""

@@ -12,6 +12,8 @@ import shutil
 import time
 from pathlib import Path
 
+import pytest
+
 from kafkaproto.kraft.log_reading.directory import MetadataDirectory
 from kafkaproto.kraft.log_reading.loader import load
 from kafkaproto.messages import (
@@ -100,6 +102,7 @@ def test_d19_patched_and_unpatched_write_equal_snapshots(tmp_path: Path) -> None
     assert any(_is_registration_of(message, controller_id=9991) for message in contents["patched"])
 
 
+@pytest.mark.extended
 def test_snapshots_by_size_move_the_start_of_the_log(tmp_path: Path) -> None:
     """Old snapshots and segments are deleted down to the retention limit, and the rest is still a complete log."""
     options = {

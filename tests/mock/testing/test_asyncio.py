@@ -77,6 +77,7 @@ VALID_ARGUMENTS = {
 TIMEOUT_WITHOUT_REMEDY = r"\(after 0 s\)$"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("mode", "mark"), [("strict", "@pytest.mark.asyncio"), ("auto", "")], ids=["strict", "auto"])
 def test_the_fixtures_work_with_pytest_asyncio(pytester: pytest.Pytester, mode: str, mark: str) -> None:
     pytester.makepyfile(ASYNCIO_TESTS.replace("{mark}", mark))

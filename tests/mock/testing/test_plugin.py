@@ -97,6 +97,7 @@ TESTS_THAT_WATCH_THEIR_MOCKS = """
 """
 
 
+@pytest.mark.extended
 def test_stopped_mocks_are_released_after_tests_that_pass_or_fail(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(TESTS_THAT_WATCH_THEIR_MOCKS)
     result = pytester.runpytest_subprocess("-v", "--tb=short", *WITH_ASYNCIO)
@@ -104,28 +105,33 @@ def test_stopped_mocks_are_released_after_tests_that_pass_or_fail(pytester: pyte
     result.assert_outcomes(passed=8, failed=7)
 
 
+@pytest.mark.extended
 def test_sync_tests_pass_without_pytest_trio(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SYNC_TESTS)
     result = pytester.runpytest_subprocess("-p", "no:trio", "-W", "error")
     result.assert_outcomes(passed=SAMPLE_TEST_COUNT)
 
 
+@pytest.mark.extended
 def test_sync_tests_pass_with_pytest_trio(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(SYNC_TESTS)
     pytester.runpytest_subprocess("-W", "error").assert_outcomes(passed=SAMPLE_TEST_COUNT)
 
 
+@pytest.mark.extended
 def test_trio_tests_pass_with_the_marker(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(TRIO_TESTS.replace("{mark}", "@pytest.mark.trio"))
     pytester.runpytest_subprocess("-W", "error").assert_outcomes(passed=SAMPLE_TEST_COUNT)
 
 
+@pytest.mark.extended
 def test_trio_tests_pass_in_trio_mode(pytester: pytest.Pytester) -> None:
     pytester.makeini("[pytest]\ntrio_mode = true\n")
     pytester.makepyfile(TRIO_TESTS.replace("{mark}", ""))
     pytester.runpytest_subprocess("-W", "error").assert_outcomes(passed=SAMPLE_TEST_COUNT)
 
 
+@pytest.mark.extended
 def test_failure_report_lists_only_the_requests_of_its_own_test(pytester: pytest.Pytester) -> None:
     pytester.makeini("[pytest]\ntrio_mode = true\n")
     pytester.makepyfile(FAILING_TESTS)
@@ -137,6 +143,7 @@ def test_failure_report_lists_only_the_requests_of_its_own_test(pytester: pytest
     assert "DescribeCluster" not in other
 
 
+@pytest.mark.extended
 def test_untriggered_fault_fails_the_test(pytester: pytest.Pytester) -> None:
     """A test that fails for another reason reports the fault too (P1 in docs/dev/requirements.md)."""
     pytester.makeini("[pytest]\ntrio_mode = true\n")
@@ -164,6 +171,7 @@ def test_untriggered_fault_fails_the_test(pytester: pytest.Pytester) -> None:
     result.stdout.fnmatch_lines(["E*LookupError: its own"])
 
 
+@pytest.mark.extended
 def test_missing_java_skips_tests_locally(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     pytester.makepyfile(TESTS_THAT_NEED_JAVA)
     monkeypatch.setenv("JAVA_HOME", str(pytester.path / "no-java-here"))
@@ -173,6 +181,7 @@ def test_missing_java_skips_tests_locally(pytester: pytest.Pytester, monkeypatch
     result.stdout.fnmatch_lines(["*real Kafka can't be run here: java: *"])
 
 
+@pytest.mark.extended
 def test_missing_java_fails_tests_in_ci(pytester: pytest.Pytester, monkeypatch: pytest.MonkeyPatch) -> None:
     pytester.makepyfile(TESTS_THAT_NEED_JAVA)
     monkeypatch.setenv("JAVA_HOME", str(pytester.path / "no-java-here"))
@@ -193,6 +202,7 @@ def test_loading_the_plugin_imports_no_trio_and_no_codec() -> None:
     ]
 
 
+@pytest.mark.extended
 def test_run_without_mock_fixtures_imports_no_trio(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(
         """

@@ -84,6 +84,7 @@ def test_expected_id_cannot_be_verified_without_permission_for_describe_cluster_
     assert "can't be verified" in err
 
 
+@pytest.mark.extended
 def test_leader_is_not_searched_at_stale_addresses_before_kafka_3_9():
     """Fetch versions up to 16 make the nodes look older than 3.9. The fault forces a search for the leader."""
     with forwarding() as stale:

@@ -180,6 +180,7 @@ def run_with_closed_stdout(*command: str) -> tuple[int, str]:
     return process.returncode, err
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("module", "arguments", "code"),
     [
@@ -195,6 +196,7 @@ def test_closed_pipe_prints_no_traceback(python: list[str], module: str, argumen
     assert run_with_closed_stdout(*python, "-m", module, *arguments.split()) == (code, "")
 
 
+@pytest.mark.extended
 def test_closed_pipe_does_not_hide_an_error(python: list[str]) -> None:
     arguments = ["feature-dependencies", "--feature", "share.version=1", "--feature", "no=1"]
     code, err = run_with_closed_stdout(*python, "-m", kafka_features.__name__, *arguments)
@@ -202,6 +204,7 @@ def test_closed_pipe_does_not_hide_an_error(python: list[str]) -> None:
     assert err == "kafka-features: unknown feature 'no'\n"
 
 
+@pytest.mark.extended
 def test_closed_pipe_ends_an_upgrade_report_quietly(python: list[str], tmp_path: Path) -> None:
     with running(data_dir=tmp_path, metadata_version="3.9", register="9990=4.0"):
         pass

@@ -55,6 +55,7 @@ def interrupt_and_expect(process, message):
     assert message in err
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("command", "held_api"),
     [
@@ -82,6 +83,7 @@ def test_command_interrupted_before_its_change_reports_it_as_not_sent(mock, comm
         interrupt_and_expect(process, NOT_SENT)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("held_api", "message"),
     [("DescribeConfigs", NOT_SENT), ("ControllerRegistration", "the request was sent (ControllerRegistration)")],

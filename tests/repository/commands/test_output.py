@@ -47,6 +47,7 @@ def test_json_of_kafkas_tools_is_valid_in_any_encoding():
     assert json.loads(capture_with_encoding("cp1252", lambda: run_tool("tool", command))) == [TEXT]
 
 
+@pytest.mark.extended
 @pytest.mark.skipif(not FULL_DEVICE.exists(), reason="needs /dev/full")
 @pytest.mark.parametrize("unbuffered", ["", "1"], ids=["buffered", "unbuffered"])
 @pytest.mark.parametrize(

@@ -119,6 +119,7 @@ def check_copy_ignores(other_cluster, own_cluster, *, redirected):
     assert_only_asked_for_its_id(other_cluster, "--from-controller")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("redirected", ["controller 1", "controller 3", "broker 1", "broker 3", "stale"])
 @pytest.mark.parametrize("other_level", ["4.0", VERSION_WITHOUT_ID])
 def test_no_command_uses_a_second_cluster_at_a_discovered_address(config_option, redirected, other_level):

@@ -113,6 +113,7 @@ def test_overview_of_a_capture_shows_a_secret_only_on_request(run_explain):
     assert leaks(run_explain("--format", "json", "--show-secrets"))
 
 
+@pytest.mark.extended
 def test_opened_exchange_shows_a_secret_only_on_request(run_explain):
     exchange_count = len(MESSAGES) * len(SECRET_NAMES)
     for number in range(1, exchange_count + 1):

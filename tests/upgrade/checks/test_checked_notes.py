@@ -41,6 +41,7 @@ AFFECTED_CLUSTERS = {
 """A cluster that the note affects, by a phrase of the note."""
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("note", [note for note in NOTES if note.rule], ids=lambda note: note.change[:30])
 def test_rule_of_a_note_finds_an_affected_cluster(note):
     [facts] = [facts for phrase, facts in AFFECTED_CLUSTERS.items() if phrase in note.change]

@@ -142,6 +142,7 @@ def test_minimum_above_the_replication_factor_matters_only_before_3_7(release, w
     assert len(assessment.warnings) == warnings
 
 
+@pytest.mark.extended
 def test_many_topics_and_brokers_are_listed_in_bounded_form():
     broker_ids = range(100, 200)
     topics_per_broker = 200

@@ -15,6 +15,7 @@ def cluster(monkeypatch):
         yield cluster
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("form", ["text", "markdown"])
 def test_ready_cluster_with_old_binaries_is_told_why_it_exits_with_1(cluster, form):
     code, out, _ = check(cluster.bootstrap, "--format", form, version="4.4")
@@ -34,6 +35,7 @@ def test_reason_names_each_section_that_blocks(cluster):
     assert out.splitlines()[-1].startswith('The exit code is 1 because of the items under "Problems"')
 
 
+@pytest.mark.extended
 def test_passed_check_and_json_have_no_such_line(cluster):
     code, out, _ = check(cluster.bootstrap, version="4.2")
 

@@ -21,6 +21,7 @@ def run_python(*arguments):
     return subprocess.run([sys.executable, *arguments], capture_output=True, text=True, timeout=60, check=True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("command", [["plan"], ["apply", "--yes", "--finalize", "--stable-for", "0"]])
 def test_command_loads_no_module_of_the_mock(command, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)

@@ -37,6 +37,7 @@ def cluster():
         yield cluster
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("bootstrap", ["-C {cluster.bootstrap}", "-b {cluster.bootstrap_server}"])
 def test_healthy_cluster_passes_without_any_write_or_dry_run(cluster, bootstrap):
     record_count = len(cluster.records)
@@ -60,6 +61,7 @@ def test_combined_node_has_one_row(cluster):
     assert out.count("broker") == 3
 
 
+@pytest.mark.extended
 def test_stop_check_of_a_planned_restart_runs_as_printed(cluster):
     create_topic(cluster, "single", replicas=1)
     _, report = run_json(f"plan -C {cluster.bootstrap} --release-version 4.4")
@@ -72,6 +74,7 @@ def test_stop_check_of_a_planned_restart_runs_as_printed(cluster):
     assert run_line(stop_check.removesuffix(" --accept-unavoidable")).code == BLOCKED
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])
 @pytest.mark.parametrize("survivor", [1, 3])
 def test_lost_majority_is_reported_with_the_voters_that_respond(quorum, survivor, monkeypatch):
@@ -118,6 +121,7 @@ def test_port_forward_to_one_follower_does_not_prove_a_lost_majority(options, mo
     assert "unless they are only unreachable from here" in report["warnings"][0]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [

@@ -55,6 +55,7 @@ def check_only_dry_runs_were_sent(mock):
         assert [update.feature for update in request.body.feature_updates] == ["metadata.version"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("stale_ids", "expected_code"),
     [
@@ -113,6 +114,7 @@ def mock_with_separate_users(tmp_path):
         yield mock
 
 
+@pytest.mark.extended
 @each_bootstrap_role
 def test_check_is_incomplete_with_credentials_for_only_one_role(
     mock_with_separate_users, tmp_path, bootstrap, first_role, other_role
@@ -124,6 +126,7 @@ def test_check_is_incomplete_with_credentials_for_only_one_role(
     assert any(f"a {other_role} rejected" in line and missing_option in line for line in report["notChecked"])
 
 
+@pytest.mark.extended
 @each_bootstrap_role
 def test_credentials_for_both_roles_serve_the_check_and_its_plan(
     mock_with_separate_users, tmp_path, bootstrap, first_role, other_role
@@ -136,6 +139,7 @@ def test_credentials_for_both_roles_serve_the_check_and_its_plan(
     assert run_line(get_first_stop_check(report)).code == PASSED
 
 
+@pytest.mark.extended
 def test_stop_check_inherits_the_server_properties_of_its_plan(tmp_path):
     """Without DESCRIBE_CONFIGS, the node's configs must come from the file."""
     with running(node_id=3000, release="4.2", quorum="static", **ALLOW_BY_DEFAULT) as mock:

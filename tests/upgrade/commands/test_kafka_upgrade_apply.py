@@ -18,7 +18,7 @@ from kafkaupgrade import Event, EventKind
 from kafkaupgrade.commands.apply_output import EventPrinter
 from mockcontroller import running_cluster
 
-pytestmark = pytest.mark.extended
+pytestmark = [pytest.mark.extended, pytest.mark.core]
 
 
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")

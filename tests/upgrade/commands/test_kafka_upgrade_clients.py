@@ -131,6 +131,7 @@ def test_a_plan_needs_a_decision_only_for_a_rejected_client_or_a_file_without_ev
         assert ("Begin with minutes, and watch the disk." in str(report["warnings"])) == (not content)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("target", ["4.0", "4.4"])
 def test_a_plan_names_a_client_that_upgraded_brokers_reject(log, monkeypatch, target):
     shorten_waits(monkeypatch)
@@ -179,6 +180,7 @@ def test_a_plan_warns_of_each_readable_topic_that_is_over_an_hour_ahead(cluster)
     assert any("timestamps of some topics: that needs DESCRIBE" in text for text in report["assumptions"])
 
 
+@pytest.mark.extended
 def test_timestamps_are_sampled_and_only_for_an_upgrade_that_brings_the_limit(cluster, monkeypatch):
     def list_requests():
         return [request.body for request in cluster.received if request.body.NAME == "ListOffsetsRequest"]

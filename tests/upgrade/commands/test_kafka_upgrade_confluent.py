@@ -54,6 +54,7 @@ def cluster(monkeypatch):
         yield cluster
 
 
+@pytest.mark.extended
 def test_only_the_gates_work_and_the_other_commands_say_so(cluster, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     source = f"-C {cluster.node(1).bootstrap}"
@@ -68,6 +69,7 @@ def test_only_the_gates_work_and_the_other_commands_say_so(cluster, tmp_path, mo
     assert {run_json(gate).code for gate in gates} == {BLOCKED}
 
 
+@pytest.mark.extended
 def test_plan_without_the_log_names_confluent_server(cluster):
     deny_log(cluster)
     source = f"-b {cluster.bootstrap_server}"

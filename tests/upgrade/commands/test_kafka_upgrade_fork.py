@@ -24,6 +24,7 @@ def _short_waits(monkeypatch):
     shorten_waits(monkeypatch)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("release", "target", "options", "marks_again"),
     [

@@ -71,6 +71,7 @@ def test_gates_judge_a_cluster_that_cannot_be_planned_for(cluster, imitate):
     assert {run_json(gate).code for gate in gates} == {BLOCKED}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("has_log_access", [True, False])
 def test_only_replicas_on_a_failed_directory_do_not_count(cluster, has_log_access):
     create_topic(cluster, "intact", min_isr=2)
@@ -90,6 +91,7 @@ def test_only_replicas_on_a_failed_directory_do_not_count(cluster, has_log_acces
     assert run_json(f"ok-to-stop {source} --node-id 3 --require-healthy").code == PASSED
 
 
+@pytest.mark.extended
 def test_release_that_cannot_be_seen_ends_the_wait(cluster, monkeypatch):
     imitate_vendor(cluster)
     rounds = act_before_rounds(monkeypatch, {})
@@ -112,6 +114,7 @@ def test_restart_between_two_rounds_is_not_stable(cluster, monkeypatch):
     assert "Restarted during the check: node 3." in report["blockers"]
 
 
+@pytest.mark.extended
 def test_repeated_or_listed_nodes_are_judged_together(cluster):
     for nodes in ("2,3", "2 --node-id 3"):
         code, report = run_json(f"ok-to-stop -C {cluster.bootstrap} --node-id {nodes} --wait 600")
@@ -133,6 +136,7 @@ def test_invalid_option_is_named(cluster):
         assert arguments.split()[1] in err
 
 
+@pytest.mark.extended
 def test_a_full_volume_fails_only_the_health_of_its_own_node_and_is_a_warning_of_the_plan(cluster):
     cluster.kill(2)
     cluster.start(2, free_bytes=2**20)
@@ -150,6 +154,7 @@ def test_a_full_volume_fails_only_the_health_of_its_own_node_and_is_a_warning_of
     assert any("Broker 2 is full" in warning for warning in report["warnings"])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("api", "error", "code"),
     [

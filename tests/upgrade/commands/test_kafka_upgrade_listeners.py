@@ -43,6 +43,7 @@ def test_client_passes_only_with_the_password_of_the_named_listener(ask):
     assert (code, "rejected authentication" in text) == (BLOCKED, True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("options", "expected_code", "message"),
     [

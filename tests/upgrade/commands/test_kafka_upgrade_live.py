@@ -46,6 +46,7 @@ CLUSTER_WITH_STALE_CONTROLLERS = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("behaviour", "is_blocked"), [("patched", False), ("vanilla", True)])
 def test_decommissioned_controller_blocks_only_a_vanilla_cluster(tmp_path, behaviour, is_blocked):
     """Only patched Kafka honours the decommission marker. ApiVersions shows whether a cluster is patched."""
@@ -83,6 +84,7 @@ def test_static_voter_that_died_before_the_election_blocks_kraft_version():
         predict_then_upgrade(cluster, is_rejected=True)
 
 
+@pytest.mark.extended
 def test_static_voter_that_died_after_reporting_to_the_leader_does_not_block_kraft_version():
     with running_cluster(**STATIC_QUORUM) as cluster:
         cluster.kill(3002)
@@ -121,6 +123,7 @@ def test_running_observer_of_an_old_release_must_be_restarted() -> None:
     assert [(restart["nodeId"], restart["release"]) for restart in report["plan"][0]["restarts"]] == [(3001, "4.2")]
 
 
+@pytest.mark.extended
 def test_interrupt_during_retries_exits_silently() -> None:
     with socket.socket() as refusing_socket:
         refusing_socket.bind(("127.0.0.1", 0))
@@ -144,6 +147,7 @@ def test_running_node_cannot_be_declared_gone():
         assert check(cluster.bootstrap, "--gone", "3000").code == ERROR
 
 
+@pytest.mark.extended
 def test_commands_of_a_plan_run_as_printed(monkeypatch):
     # Shorten the waits before and after a decommission.
     monkeypatch.setattr(decommission, "SILENCE_S", 0.01)

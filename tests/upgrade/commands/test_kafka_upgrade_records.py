@@ -38,6 +38,7 @@ def lose_oldest_records(cluster, node_id):
         cluster.fault(ApiKey.LIST_OFFSETS, node=other_id, edit=edit, times=None, optional=True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("gate", ["health", "ok-to-stop --node-id 1", "ok-to-stop --node-id 1 --require-healthy"])
 def test_gate_keeps_records_unless_it_is_told_not_to(cluster, gate):
     line = f"{gate} --bootstrap-controller {cluster.bootstrap}"
@@ -81,6 +82,7 @@ def test_check_of_the_levels_judges_nothing_else(cluster, options, expected_code
     assert message in " ".join((out + err).split())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("gate", ["health", "ok-to-stop --node-id 1"])
 def test_option_that_a_finding_prints_exempts_its_topics(cluster, gate):
     line = f"{gate} --bootstrap-controller {cluster.bootstrap}"

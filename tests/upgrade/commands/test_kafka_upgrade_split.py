@@ -50,6 +50,7 @@ def check_blocked_by_split(line, *address_groups):
     return blocker
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("command", COMMANDS)
 @pytest.mark.parametrize("cluster_id", [CLUSTER_ID, OTHER_CLUSTER_ID], ids=["two quorums", "two clusters"])
 def test_each_command_is_blocked_and_shows_the_addresses_of_each_quorum(start, command, cluster_id):
@@ -64,6 +65,7 @@ def test_each_command_is_blocked_and_shows_the_addresses_of_each_quorum(start, c
     assert second.bootstrap in out
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("quorum", ["static", "dynamic"])
 def test_two_single_controllers_with_the_same_ids_are_two_quorums(quorum):
     options = {"cluster_id": CLUSTER_ID, "quorum": quorum}
@@ -77,6 +79,7 @@ def test_followers_show_the_quorums_of_their_leaders(start):
     check_blocked_by_split(f"health -C {','.join(followers)}", *followers)
 
 
+@pytest.mark.extended
 def test_brokers_show_the_quorums_that_they_forward_to(start):
     servers = [start(**BROKERS).bootstrap_server for _ in range(2)]
 
@@ -94,6 +97,7 @@ def test_expected_cluster_id_does_not_hide_the_other_cluster(start, level):
     assert run_line(f"kafka-upgrade check -C {other.bootstrap} {option}").code == ERROR
 
 
+@pytest.mark.extended
 def test_gate_does_not_wait_for_a_split_to_end(start):
     first, second = start(), start()
 
@@ -133,6 +137,7 @@ def test_apply_stops_without_a_rollback_if_a_node_returns_as_its_own_quorum(star
     assert (ending.fields["goBack"], ending.fields["goBackScript"]) == (None, None)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("role", ["controller", "server"])
 def test_one_quorum_passes_without_an_assumption(start, role):
     cluster = start(**BROKERS)
@@ -143,6 +148,7 @@ def test_one_quorum_passes_without_an_assumption(start, role):
     assert (code, report["verdict"]) == (PASSED, "The cluster is healthy.")
 
 
+@pytest.mark.extended
 def test_addresses_that_do_not_respond_are_only_reported(start, monkeypatch):
     monkeypatch.setattr("kafkaupgrade.inspection.bootstrap_survey._RESPONSE_S", 1)
     cluster = start()
@@ -186,6 +192,7 @@ def test_replaced_leader_that_still_describes_its_quorum_is_no_second_quorum(sta
     assert code == PASSED
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("skip", range(10))
 def test_election_at_any_point_of_a_gate_shows_no_split(start, skip):
     cluster = start()
@@ -216,6 +223,7 @@ def test_file_of_a_voter_that_the_running_quorum_has_nothing_in_common_with_bloc
     assert "node 1 has voter 1, but the leader has voters 2, 3" in report["blockers"][0]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("quorum", "node_id", "voters", "roles"),
     [

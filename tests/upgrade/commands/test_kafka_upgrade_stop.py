@@ -43,6 +43,7 @@ def cluster_without_log_access(cluster):
     return cluster
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("cluster_fixture", ["cluster", "cluster_without_log_access"])
 def test_killed_node_does_not_count_while_it_is_still_in_the_isr(request, cluster_fixture):
     cluster = request.getfixturevalue(cluster_fixture)
@@ -67,6 +68,7 @@ def test_isr_is_confirmed_at_its_leader(cluster):
     assert run_json(f"ok-to-stop -b {cluster.node(1).bootstrap_server} --node-id 1").code == BLOCKED
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("operations", "message"),
     [
@@ -94,6 +96,7 @@ def test_topic_shows_the_brokers_minimum_without_permission_on_the_cluster(clust
     assert [outage["topics"] for outage in report["outages"]] == [["inheriting"]]
 
 
+@pytest.mark.extended
 def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
     cluster.kill(3)
     rounds = act_before_rounds(monkeypatch, {3: lambda: cluster.start(3)})
@@ -103,6 +106,7 @@ def test_wait_asks_again_until_the_stop_is_safe(cluster, monkeypatch):
     assert err.count("waiting: The quorum loses its majority") == 1
 
 
+@pytest.mark.extended
 def test_broker_whose_fetch_has_stalled_still_has_its_partitions(cluster):
     create_topic(cluster, "single", replicas=1)
     stall_ms = RUNNING_MS + 5_000  # Too long for the node to count as running.

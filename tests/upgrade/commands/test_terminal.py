@@ -21,6 +21,7 @@ def read_screen(line, columns, directory):
         return list(lines)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("line", "prose"),
     [
@@ -54,6 +55,7 @@ def test_commands_stay_on_one_line(line, bootstrap, tmp_path):
     assert commands <= set(read_screen(line, COLUMNS, tmp_path))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("columns", [200, 0], ids=["wide", "without a size"])
 def test_other_terminal_gets_the_report_of_a_pipe(columns, bootstrap, tmp_path, monkeypatch):
     monkeypatch.setenv("COLUMNS", str(COLUMNS))

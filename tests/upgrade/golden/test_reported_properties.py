@@ -58,6 +58,7 @@ def test_environment_file_is_checked_like_properties(plan_upgrade):
     assert report["plan"][0]["restarts"][0]["properties"] == {"num.replica.fetchers": "1"}
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "text",
     [
@@ -149,6 +150,7 @@ def test_secret_that_is_joined_to_another_setting_is_not_shown(plan_upgrade, lin
     assert "canary" not in json.dumps(report)
 
 
+@pytest.mark.extended
 def test_value_that_the_terminal_cannot_show_is_escaped(clusters, tmp_path):
     file = tmp_path / "server.properties"
     file.write_text(f"{NODE}compression.type=\\u00e9\n")

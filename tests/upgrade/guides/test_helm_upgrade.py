@@ -99,6 +99,7 @@ def test_statefulset_with_kafkas_image_may_roll_once_it_is_exempted(directory):
     assert set_image(directory, render(BROKERS, build_statefulset("connect", "RollingUpdate"))).returncode == 0
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("strategy", ["RollingUpdate", None])
 @pytest.mark.parametrize("difference", [{}, {"container": "controller"}, {"image": "kafka:3.9.2"}])
 def test_second_statefulset_of_kafka_needs_on_delete_too(directory, strategy, difference):
@@ -112,6 +113,7 @@ def test_chart_without_a_recognized_statefulset_is_refused(directory, output):
     assert_refusal(directory, output, "no StatefulSet")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "output",
     ["", PASSWORD, "[]", '{"manifest": null}', render(BROKERS, PASSWORD), render(BROKERS, {"kind": "StatefulSet"})],

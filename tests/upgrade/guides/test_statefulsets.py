@@ -83,6 +83,7 @@ def test_script_refuses_a_rolling_update(release):
     assert_refusal(result, "statefulset/kafka-broker needs the update strategy OnDelete.")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "image",
     ["kafka:3.9.2", "kafka:4.4.10", "kafka:14.4.1", "kafka:4.4", "kafka:latest", "kafka-4.4.1:3.9.2", "keep", ""],

@@ -109,6 +109,7 @@ def test_dynamic_voter_is_added(start_cluster, tmp_path):
     assert_ready(cluster, [1, 2, 3, 4])
 
 
+@pytest.mark.extended
 def test_disk_of_a_dynamic_voter_is_replaced(start_cluster, tmp_path):
     cluster = start_cluster(separate_roles())
     old_directory_id = describe_voters(cluster)[3]["DirectoryId"]
@@ -133,6 +134,7 @@ def test_dynamic_voter_is_removed_and_decommissioned(start_cluster):
     assert_ready(cluster, [1, 2, 3])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("old_id", [pytest.param(3, id="follower"), pytest.param(1, id="leader")])
 def test_controller_is_replaced_by_a_new_host(start_cluster, tmp_path, old_id):
     cluster = start_cluster(separate_roles())
@@ -146,6 +148,7 @@ def test_controller_is_replaced_by_a_new_host(start_cluster, tmp_path, old_id):
     assert_ready(cluster, sorted({1, 2, 3, 4} - {old_id}))
 
 
+@pytest.mark.extended
 def test_running_static_voter_is_removed_without_an_outage(start_cluster):
     cluster = start_cluster(FOUR_CONTROLLERS, quorum="static")
     assert "first restart nodes 2, 3 without id 4" in run(cluster, "kafka-upgrade plan --gone 4", ERROR)
@@ -170,6 +173,7 @@ def test_running_static_voter_is_removed_without_an_outage(start_cluster):
     assert_ready(cluster, [1, 2, 3])
 
 
+@pytest.mark.extended
 def test_gone_static_voter_is_removed_with_an_outage_during_the_first_restart(start_cluster):
     cluster = start_cluster(FOUR_CONTROLLERS, quorum="static")
     cluster.kill(4)

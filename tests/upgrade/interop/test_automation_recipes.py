@@ -206,7 +206,6 @@ def test_the_play_stops_no_node_on_the_wrong_host(mock_hosts):
     assert mock_hosts.actions == []
 
 
-@pytest.mark.core
 def test_the_play_stops_no_node_without_the_release(mock_hosts):
     result = run_playbook(mock_hosts, NEW)
     assert result.returncode == 2, result.stdout

@@ -126,7 +126,6 @@ def cluster(kafka_tools, tmp_path):
 
 
 @pytest.mark.timeout(900)
-@pytest.mark.core
 def test_guides_upgrade_a_secured_cluster_with_a_stale_controller(cluster, tmp_path):
     connecting = (GUIDES / "connecting.md").read_text("utf-8").replace("changeit", "operator")
     with running_hosts(tmp_path, Units(cluster)) as hosts, OperatorSession(cluster, hosts) as session:

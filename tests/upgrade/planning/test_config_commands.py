@@ -41,6 +41,7 @@ def run_in_shell(line):
     return subprocess.run(["sh", "-c", line], env=environment, stdout=subprocess.PIPE, text=True, check=True).stdout
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("output_format", "value", "corrected"),
     [

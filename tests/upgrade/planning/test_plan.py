@@ -176,6 +176,7 @@ def test_elr_is_left_out_without_a_common_minimum(dynamic, static):
     assert report.warnings
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("version", "steps"),
     [

@@ -7,7 +7,7 @@ import pytest
 from tests.upgrade.property.account_property import Mishap, generate_small_cluster, verify_accounts
 from tests.upgrade.property.runner import list_cluster_numbers, verify_clusters
 
-pytestmark = pytest.mark.extended
+pytestmark = [pytest.mark.extended, pytest.mark.core]
 
 
 MISHAPS = list(Mishap)

@@ -30,6 +30,8 @@ def assign_clusters():
 CLUSTERS = assign_clusters()
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @pytest.mark.parametrize("failure", list(CLUSTERS), ids=lambda failure: failure.name.lower())
 def test_apply_stops_at_a_failed_node_and_completes_without_one(failure, seed):
     verify = partial(verify_gates, failure)

@@ -3,10 +3,14 @@
 ``make soak`` prints how often each case occurred.
 """
 
+import pytest
+
 from tests.upgrade.property.hidden_fact_property import verify_hidden_facts
 from tests.upgrade.property.plan_property import verify_plan
 from tests.upgrade.property.runner import list_cluster_numbers, verify_clusters
 from tests.upgrade.property.stop_property import verify_stop_check
+
+pytestmark = pytest.mark.extended
 
 # The defaults keep an ordinary test run short.
 PLAN_CLUSTERS = list_cluster_numbers(8, soak_count=2000)
@@ -15,6 +19,7 @@ STOP_CLUSTERS = list_cluster_numbers(32, soak_count=2000)
 HIDDEN_FACT_CLUSTERS = PLAN_CLUSTERS[::50]
 
 
+@pytest.mark.core
 def test_plan_causes_no_unannounced_outage(seed):
     verify_clusters(verify_plan, seed, PLAN_CLUSTERS)
 

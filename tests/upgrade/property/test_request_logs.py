@@ -115,6 +115,7 @@ def draw_line(rng):
     return rng.choice([line, line * 3, line[:cut] + "\n", line[cut:], "Another logger's line\n"])
 
 
+@pytest.mark.extended
 def test_quick_search_does_not_change_whether_a_log_is_complete(tmp_path, monkeypatch, seed):
     outcomes = Counter()
     for number in range(FILES):

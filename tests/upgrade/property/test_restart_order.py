@@ -12,6 +12,8 @@ from functools import cache
 from itertools import permutations
 from typing import NamedTuple
 
+import pytest
+
 from kafkaupgrade.facts.node_settings import read_voter_list
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.planning.transitions import change_log
@@ -115,6 +117,7 @@ def plan_random_clusters(seed):
     return [plan_random_cluster(random.Random(f"{seed}/{index}")) for index in range(CLUSTER_COUNT)]
 
 
+@pytest.mark.extended
 def test_plan_announces_exactly_the_stops_that_lose_the_majority(seed):
     for cluster in plan_random_clusters(seed):
         assert cluster.announced_losses == cluster.losses, cluster

@@ -64,6 +64,7 @@ VERDICTS = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("facts", "verdict"), VERDICTS.values(), ids=VERDICTS)
 def test_first_line_says_whether_the_operator_can_begin(facts, verdict):
     for assessment in (plan(facts, "4.4"), check_cluster(facts, Goal(release_version="4.4"))):

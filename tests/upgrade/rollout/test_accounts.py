@@ -3,6 +3,8 @@
 from dataclasses import replace
 from pathlib import Path
 
+import pytest
+
 from kafkaupgrade import Goal
 from kafkaupgrade.planning.steps import Restart
 from kafkaupgrade.rollout.state.accounts import keep_accounts, list_doubts
@@ -48,6 +50,7 @@ def test_nodes_of_a_replaced_goal_stay_listed(cluster):
     assert "On nodes 1, 3, its restart: it was checked only for another goal." in ending.fields["notVerified"]
 
 
+@pytest.mark.extended
 def test_done_node_that_is_declared_gone_needs_no_acceptance(cluster):
     cluster.facts = build_cluster("4.1", brokers=(4, 5))
     cluster.apply()

@@ -53,6 +53,7 @@ def list_gates(cluster, node_ids):
     return [event.message for event in cluster.list_events("gate") if event.fields.get("nodeIds") == node_ids]
 
 
+@pytest.mark.extended
 @virtually
 async def test_nodes_of_a_batch_get_every_check_with_one_watch(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -68,6 +69,7 @@ async def test_nodes_of_a_batch_get_every_check_with_one_watch(tmp_path):
         assert list_gates(cluster, BATCH).count("Checking that the cluster stays healthy for 8 s.") == 1
 
 
+@pytest.mark.extended
 @virtually
 async def test_failure_names_each_broken_node_of_the_batch_with_its_acceptance(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -113,6 +115,7 @@ async def test_failed_command_lets_the_other_finish_and_still_checks_its_node(tm
         assert (cluster.restarted_ids, ending.fields["accept"]) == ([10, 14], ["new-directory=14"])
 
 
+@pytest.mark.extended
 @virtually
 async def test_resumed_run_repeats_a_broken_node_first_and_finishes_the_batch_before_it_pauses(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -132,6 +135,7 @@ async def test_resumed_run_repeats_a_broken_node_first_and_finishes_the_batch_be
         assert (ending.kind, cluster.restarted_ids, ending.fields["pendingNodeIds"]) == ("paused", [10, 14, 11], [])
 
 
+@pytest.mark.extended
 @virtually
 async def test_run_without_batches_starts_a_node_that_has_died_after_its_batch_failed(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -145,6 +149,7 @@ async def test_run_without_batches_starts_a_node_that_has_died_after_its_batch_f
         assert (ending.kind, cluster.restarted_ids) == ("paused", [10, *BATCH, 14])
 
 
+@pytest.mark.extended
 @virtually
 async def test_accepted_failure_excuses_no_later_batch_if_the_check_has_passed_beside_it(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -155,6 +160,7 @@ async def test_accepted_failure_excuses_no_later_batch_if_the_check_has_passed_b
         assert (ending.kind, ending.fields["pendingNodeIds"]) == ("failed", [12, 15])
 
 
+@pytest.mark.extended
 @virtually
 async def test_reason_of_a_failed_command_precedes_the_verification_of_the_others(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -165,6 +171,7 @@ async def test_reason_of_a_failed_command_precedes_the_verification_of_the_other
         assert (cluster.events[position].kind, cluster.events[position + 1 :][-2].kind) == ("notice", "restarted")
 
 
+@pytest.mark.extended
 @virtually
 async def test_pass_of_the_operators_check_for_one_node_ends_the_excuse_for_its_batch(tmp_path):
     async with serve_brokers(tmp_path) as cluster:
@@ -192,6 +199,7 @@ async def test_broker_that_breaks_before_the_gate_is_not_excused_by_its_batch(tm
         assert (ending.kind, ending.node_id, cluster.restarted_ids) == ("failed", 14, [10])
 
 
+@pytest.mark.extended
 @virtually
 async def test_replica_that_moves_at_the_gate_splits_the_batch(tmp_path):
     async with serve_brokers(tmp_path) as cluster, trio.open_nursery() as nursery:
@@ -211,6 +219,7 @@ async def test_replica_that_moves_at_the_gate_splits_the_batch(tmp_path):
     assert list_gates(cluster, BATCH) == ["Checking that they can be stopped together."]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_down", [False, True])
 @virtually
 async def test_gone_node_takes_no_other_node_of_its_batch_out_of_the_verification(tmp_path, is_down):

@@ -34,6 +34,7 @@ def list_commands(go_on):
     return [line for line in go_on.splitlines() if line.startswith("kafka-upgrade")]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("arguments", ["", " '{node_id}' x"])
 @pytest.mark.parametrize("option", ["--dry-run", "--max-nodes 1", "--max-nodes=1", "--max-time 2h", "--max-time=1h30m"])
 def test_restraining_option_after_the_dashes_is_rejected_with_both_corrections(run, arguments, option):

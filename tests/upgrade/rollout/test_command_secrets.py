@@ -75,6 +75,7 @@ def test_only_the_private_script_keeps_the_arguments(apply, exists):
     assert stat.S_IMODE(SCRIPT.stat().st_mode) == 0o600
 
 
+@pytest.mark.extended
 def test_run_without_command_keeps_the_earlier_script_private(apply, cluster):
     async def restart(_restarter, request):
         cluster.start(request.planned)

@@ -63,6 +63,7 @@ def change_in_restarts(cluster, before, changes, defaults=()):
     cluster.restart = restart
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "changes", "text"),
     [
@@ -117,6 +118,7 @@ def test_a_harmful_change_stops_the_run_at_the_first_node_until_it_is_accepted(c
     assert cluster.apply(accept=ending.fields["accept"]).kind == "held"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("before", "changes", "listener"), CUT_OFF)
 def test_accepting_a_listener_covers_only_its_own_protocol_and_mechanisms(cluster, before, changes, listener):
     change_in_restarts(cluster, before, changes)
@@ -131,6 +133,7 @@ def test_accepting_a_listener_does_not_cover_its_loss_of_tls(cluster):
     assert cluster.apply(accept=["listener=CLIENT"]).fields["accept"] == [f"change={PROTOCOLS}"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("before", "changes"), [case[:2] for case in CUT_OFF])
 def test_an_announced_protocol_or_mechanism_stops_nothing(cluster, before, changes):
     announced = {name: f"{text},CONTROLLER:PLAINTEXT" if name == PROTOCOLS else text for name, text in changes.items()}
@@ -179,6 +182,7 @@ def test_a_new_plaintext_listener_of_a_secured_node_stops_the_run(cluster):
     assert cluster.apply().fields["accept"] == ["change=listeners"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "changes"),
     [
@@ -251,6 +255,7 @@ def test_a_new_default_stops_nothing_and_is_shown_apart_from_the_set_values(clus
     assert [len(section.items) for section in event.sections] == [1, 1]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("announced", "hours", "kind"),
     [({HOURS: "24"}, "24", "held"), ({HOURS: "48"}, "24", "failed"), ({}, None, "failed")],
@@ -325,6 +330,7 @@ def test_the_reference_has_each_rule():
     assert [name for name in RULES if f"`{name}`" not in page] == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "changes"),
     [({FLUSH: "10"}, {FLUSH: "1000"}), (FLUSHING | {FLUSH: "60000"}, {SCHEDULER: "5000"}), (FLUSHING, {FLUSH: "10"})],
@@ -335,6 +341,7 @@ def test_a_flush_interval_that_stays_in_effect_stops_nothing(cluster, before, ch
     assert cluster.apply().kind == "held"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("voters", "has_cost"), [((1, 2), True), ((1, 2, 3), False)])
 def test_advice_to_stop_a_voter_follows_its_cost(cluster, voters, has_cost):
     cluster.facts = build_cluster("4.1", voters=voters)

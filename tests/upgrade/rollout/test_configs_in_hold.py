@@ -23,6 +23,7 @@ def restart_with(cluster, changes):
     cluster.settings[2] = describe({name: value for name, value in (FILE | changes).items() if value is not None})
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "changes",
     [
@@ -51,6 +52,7 @@ def test_repaired_node_needs_no_acceptance(held):
     assert held.apply(finalize=True).kind == "completed"
 
 
+@pytest.mark.extended
 def test_each_process_is_compared_with_the_last_verified_one(held):
     restart_with(held, {HOURS: "9000"})
     assert held.apply().kind == "held"
@@ -59,6 +61,7 @@ def test_each_process_is_compared_with_the_last_verified_one(held):
     assert held.apply(finalize=True).fields["accept"] == [f"change={HOURS}"]
 
 
+@pytest.mark.extended
 def test_harmless_change_is_only_shown(held):
     restart_with(held, {"num.io.threads": None})
 

@@ -19,6 +19,7 @@ def fail_groups(cluster, error, applies):
     cluster.edit(ApiKey.DESCRIBE_GROUPS, fail)
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_group_coordinator_that_fails_after_the_restart_stops_the_run(tmp_path):
     async with serve(tmp_path, ORDERS, OFFSETS) as cluster:
@@ -44,6 +45,7 @@ async def test_without_an_election_the_groups_of_a_broker_must_be_served_by_its_
     ]
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_coordinator_that_leads_nothing_is_not_called_verified(tmp_path):
     async with serve(tmp_path, OFFSETS) as cluster:
@@ -54,6 +56,7 @@ async def test_a_coordinator_that_leads_nothing_is_not_called_verified(tmp_path)
     assert "the group coordinator: the broker leads no partition of __consumer_offsets" in event.fields["notVerified"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("error", "reason"),
     [(ErrorCode.NOT_COORDINATOR, "before the restart either"), (ErrorCode.GROUP_AUTHORIZATION_FAILED, "permission")],
@@ -68,6 +71,7 @@ async def test_an_earlier_failure_or_a_missing_permission_of_the_groups_stops_no
     assert reason in ending.fields["notVerified"][0]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("api_key", "name"), [(ApiKey.LIST_GROUPS, "group"), (ApiKey.LIST_TRANSACTIONS, "transaction")]
 )
@@ -84,6 +88,7 @@ async def test_a_coordinator_that_is_loading_is_waited_for(tmp_path, api_key, na
     assert cluster.list_events("waiting")[0].message == f"The {name} coordinator of broker 2 is loading."
 
 
+@pytest.mark.extended
 @virtually
 async def test_successors_are_not_verified_if_the_broker_could_not_be_asked_before(tmp_path, monkeypatch):
     async def fail_before(*arguments):

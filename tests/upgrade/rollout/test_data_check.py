@@ -59,6 +59,7 @@ def serve_offsets(cluster, *, before, after, end_of_epoch=None, epoch_errors=())
     cluster.edit(ApiKey.OFFSET_FOR_LEADER_EPOCH, set_end_of_epoch)
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_new_directory_is_accepted_for_one_node_at_a_time(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -74,6 +75,8 @@ async def test_a_new_directory_is_accepted_for_one_node_at_a_time(tmp_path):
     assert "On node 2, directory ids: they have changed, which was accepted." in ending.fields["notVerified"]
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @pytest.mark.parametrize(("after", "end_of_epoch"), [(0, 0), (99, -1), (500, 0)])
 @virtually
@@ -88,6 +91,7 @@ async def test_an_accepted_outage_accepts_no_loss_even_if_a_producer_hides_it(tm
         assert (await cluster.apply(accept=ending.fields["accept"], **options)).kind == "completed"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("after", "end_of_epoch"), [(100, 100), (500, 120), (100, -1)])
 @virtually
 async def test_an_end_offset_that_stays_or_grows_is_verified(tmp_path, after, end_of_epoch):
@@ -98,6 +102,7 @@ async def test_an_end_offset_that_stays_or_grows_is_verified(tmp_path, after, en
     assert "end offsets" in cluster.list_events("restarted")[0].fields["verified"]
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_grown_log_is_not_verified_without_the_end_of_its_earlier_epoch(tmp_path):
     async with serve(tmp_path, SINGLE) as cluster:
@@ -118,6 +123,7 @@ async def test_an_error_for_the_earlier_epoch_is_retried_and_hides_no_loss(tmp_p
     assert error_codes == []
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_topic_that_is_deleted_meanwhile_is_no_loss(tmp_path):
     async with serve(tmp_path, SINGLE) as cluster, trio.open_nursery() as nursery:
@@ -163,6 +169,7 @@ async def test_a_volume_that_has_become_full_stops_the_run_without_waiting(tmp_p
         assert (await cluster.apply(accept=["risk=full-disk"], **QUICK)).kind == "completed"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_repaired", [False, True])
 @virtually
 async def test_a_volume_that_was_full_before_blocks_no_restart(tmp_path, is_repaired):
@@ -176,6 +183,7 @@ async def test_a_volume_that_was_full_before_blocks_no_restart(tmp_path, is_repa
     assert len(list_own_gaps(ending)) == (0 if is_repaired else 1)
 
 
+@pytest.mark.extended
 @virtually
 async def test_the_evidence_survives_the_state_file(tmp_path):
     async with serve(tmp_path, ORDERS, SINGLE) as cluster:

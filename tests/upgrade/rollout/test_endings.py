@@ -30,6 +30,7 @@ def after_first_node(cluster, change):
     cluster.on_event = on_event
 
 
+@pytest.mark.extended
 def test_the_last_screen_after_a_failure_at_node_30_of_40_has_the_node_the_cause_and_the_command(cluster, capsys):
     def restart(request):
         cluster.start(request.planned)
@@ -150,6 +151,7 @@ def test_a_node_that_is_cut_off_is_told_from_one_that_is_down(cluster, silent_no
     assert cluster.apply().fields["seen"][0].startswith("Running, but not following") == responds
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("change", "reason"),
     [

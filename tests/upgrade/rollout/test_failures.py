@@ -90,6 +90,7 @@ def test_a_command_that_does_nothing_stops_a_rolling_restart(cluster, command_wa
     assert cluster.restarted_ids == [2]
 
 
+@pytest.mark.extended
 def test_a_command_that_omits_an_edit_stops_the_run(cluster):
     cluster.facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})
     cluster.restart = lambda request: cluster.start(replace(request.planned, properties={}))
@@ -161,6 +162,7 @@ def test_an_interruption_lets_the_restart_finish_and_touches_no_further_node(clu
     assert cluster.restarted_ids == [2, 3, 1]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("goal", ["4.4", Goal(restart_all=True), Goal(release_version="4.2", gone={3})])
 def test_another_goal_does_not_resume_a_rollout(cluster, goal):
     cluster.apply()
@@ -169,6 +171,7 @@ def test_another_goal_does_not_resume_a_rollout(cluster, goal):
         cluster.apply(goal)
 
 
+@pytest.mark.extended
 def test_a_new_approval_precedes_the_failed_restart_of_a_node_that_still_serves(cluster):
     cluster.facts = build_cluster("4.1", brokers=(1, 2, 3))
     cluster.restart = lambda request: None
@@ -182,6 +185,7 @@ def test_a_new_approval_precedes_the_failed_restart_of_a_node_that_still_serves(
     assert cluster.restarted_ids == [2, 2, 3, 1]
 
 
+@pytest.mark.extended
 def test_a_failed_restart_follows_the_steps_and_edits_of_a_new_plan(cluster):
     cluster.facts = build_cluster("3.9", brokers=(1, 2, 3))
     cluster.restart = lambda request: None
@@ -249,6 +253,7 @@ def test_a_new_approval_keeps_the_accepted_outage_of_the_unfinished_restart(clus
     assert cluster.restarted_ids == [2, 2, 3, 1]
 
 
+@pytest.mark.extended
 def test_a_new_approval_does_not_forget_a_broker_that_is_no_longer_listed(cluster):
     cluster.facts = replace(build_cluster("3.9", brokers=(4, 5)), log=Unknown("no permission"))
     change_after_first_node(cluster, lambda facts: replace(facts, brokers={4: facts.brokers[4]}))

@@ -33,6 +33,7 @@ LOSSES = [
 ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("configs", "expired_count"), LOSSES)
 @virtually
 async def test_loss_stops_the_run_without_an_election(tmp_path, configs, expired_count):
@@ -43,6 +44,7 @@ async def test_loss_stops_the_run_without_an_election(tmp_path, configs, expired
         assert (list_elections(cluster), logs.list_first_offsets(1)) == ([], [0] * 4)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @virtually
 async def test_ending_gives_the_gate_before_the_stop_and_the_run_goes_on_after_the_repair(tmp_path, access):
@@ -61,6 +63,7 @@ async def test_ending_gives_the_gate_before_the_stop_and_the_run_goes_on_after_t
     assert (resumed.kind, is_verified(cluster)) == ("paused", True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("configs", "expired_count"), LOSSES)
 @virtually
 async def test_loss_stops_the_run_if_the_followers_have_adopted_it(tmp_path, configs, expired_count):
@@ -75,6 +78,7 @@ async def test_loss_stops_the_run_if_the_followers_have_adopted_it(tmp_path, con
     assert "move the directory" not in ending.fields["goOn"]
 
 
+@pytest.mark.extended
 @virtually
 async def test_accepted_loss_is_listed_and_its_partitions_are_not_given_back(tmp_path):
     async with serve_logs(tmp_path) as (cluster, logs):
@@ -92,6 +96,7 @@ async def test_accepted_loss_is_listed_and_its_partitions_are_not_given_back(tmp
     assert not is_verified(cluster)
 
 
+@pytest.mark.extended
 @virtually
 async def test_loss_during_the_watch_stops_the_run_before_the_other_elections(tmp_path):
     async with serve_logs(tmp_path) as (cluster, logs):
@@ -101,6 +106,7 @@ async def test_loss_during_the_watch_stops_the_run_before_the_other_elections(tm
         assert list_elections(cluster) == [("orders", 1)]
 
 
+@pytest.mark.extended
 @virtually
 async def test_broker_is_not_stopped_while_that_could_elect_a_follower_with_a_loss(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -113,6 +119,7 @@ async def test_broker_is_not_stopped_while_that_could_elect_a_follower_with_a_lo
     assert find_gap(ending, "On node 3, first offsets: a loss was accepted")
 
 
+@pytest.mark.extended
 @virtually
 async def test_loss_in_the_hold_stops_the_finalization(tmp_path):
     async with serve_logs(tmp_path, TopicSpec("orders", ((1, 3, FIRST),))) as (cluster, logs):
@@ -137,6 +144,7 @@ async def test_search_that_finds_nothing_after_delete_records_hides_no_loss(tmp_
         check_stopped_at_first(cluster, await cluster.apply(), LOSS)
 
 
+@pytest.mark.extended
 @virtually
 async def test_offsets_that_were_unreadable_are_a_gap_and_the_probe_prefers_another_partition(tmp_path):
     async with serve_logs(tmp_path, TopicSpec("a", LED.assignments), LED) as (cluster, logs):
@@ -160,6 +168,7 @@ async def test_offsets_that_can_no_longer_be_read_stop_the_run(tmp_path):
     assert (ending.kind, list_elections(cluster)) == ("paused", [])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("configs", [{}, COMPACTED])
 @virtually
 async def test_broker_that_has_led_before_the_first_look_is_not_verified(tmp_path, configs):

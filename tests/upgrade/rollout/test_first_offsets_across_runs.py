@@ -33,6 +33,7 @@ from tests.upgrade.rollout.trimmed_cluster import (
 )
 
 
+@pytest.mark.extended
 @virtually
 async def test_loss_that_spreads_after_the_stop_is_not_taken_for_delete_records(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -47,6 +48,7 @@ async def test_loss_that_spreads_after_the_stop_is_not_taken_for_delete_records(
     assert (ending.fields["accept"], "have adopted" in ending.message) == ([LOSS], True)
 
 
+@pytest.mark.extended
 @virtually
 async def test_restart_that_an_earlier_release_has_begun_is_still_compared_with_the_leaders(tmp_path):
     async with serve_logs(tmp_path) as (cluster, logs):
@@ -63,6 +65,7 @@ async def test_restart_that_an_earlier_release_has_begun_is_still_compared_with_
     assert find_gap(ending, "first offsets: they were not recorded")
 
 
+@pytest.mark.extended
 @virtually
 async def test_no_election_is_offered_if_each_misplaced_partition_has_a_loss(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -97,6 +100,7 @@ def fail_once(cluster, *, after_restart):
     cluster.restart = fail
 
 
+@pytest.mark.extended
 @virtually
 async def test_repeated_restart_hides_no_loss_that_has_spread(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -118,6 +122,7 @@ async def test_repeated_restart_compares_the_followers_again(tmp_path):
         assert ((await cluster.apply()).fields["accept"], cluster.restarted_ids) == (["older-loss=3"], [])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @virtually
 async def test_repeated_restart_is_compared_with_the_offsets_just_before_it(tmp_path, access):
@@ -131,6 +136,7 @@ async def test_repeated_restart_is_compared_with_the_offsets_just_before_it(tmp_
         assert ((await cluster.apply(**options)).kind, is_verified(cluster)) == ("paused", True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_repaired", [False, True])
 @virtually
 async def test_loss_of_a_follower_stops_each_run_until_it_is_repaired(tmp_path, is_repaired):
@@ -160,6 +166,7 @@ async def test_proven_loss_does_not_expire_with_its_oldest_record(tmp_path, monk
         check_stopped_at_first(cluster, await cluster.apply(), LOSS)
 
 
+@pytest.mark.extended
 @virtually
 async def test_delete_records_after_a_repair_stops_nothing(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -171,6 +178,7 @@ async def test_delete_records_after_a_repair_stops_nothing(tmp_path):
         assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("configs", "offset"), [({}, 100), ({"retention.ms": "-1"}, 100), ({"retention.bytes": "1"}, 340)]
 )
@@ -188,6 +196,7 @@ async def test_repaired_broker_that_leads_may_trim_its_log(tmp_path, configs, of
         assert ((await cluster.apply(**ONE_NODE)).kind, is_verified(cluster)) == ("paused", True)
 
 
+@pytest.mark.extended
 @virtually
 async def test_loss_of_a_follower_stops_the_hold_although_no_node_is_left_to_stop(tmp_path):
     async with serve_logs(tmp_path, TopicSpec("orders", ((1, 3, FIRST),))) as (cluster, logs):
@@ -207,6 +216,7 @@ async def test_loss_of_a_follower_stops_the_hold_although_no_node_is_left_to_sto
     assert (ending.kind, bool(find_gap(ending, "On node 3, first offsets: a loss was accepted"))) == ("held", True)
 
 
+@pytest.mark.extended
 @virtually
 async def test_comparison_that_fails_before_a_repeated_restart_is_a_gap(tmp_path, monkeypatch):
     async with serve_logs(tmp_path, LED) as (cluster, _):

@@ -28,6 +28,7 @@ from tests.upgrade.rollout.trimmed_cluster import (
 )
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_elected", [False, True])
 @pytest.mark.parametrize(
     ("configs", "expired_count"), [(DAY, LOST), (DAY, END_OFFSET), (DAY | {"retention.bytes": "1000"}, 0)]
@@ -44,6 +45,7 @@ async def test_broker_that_has_applied_retention_sooner_is_verified(tmp_path, co
         assert (ending.kind, is_verified(cluster), cluster.list_leaders()) == ("paused", True, [FIRST])
 
 
+@pytest.mark.extended
 @virtually
 async def test_delete_records_during_each_restart_and_each_watch_stops_nothing(tmp_path):
     async with serve_logs(tmp_path) as (cluster, logs):
@@ -63,6 +65,7 @@ async def test_delete_records_during_each_restart_and_each_watch_stops_nothing(t
         assert (ending.kind, list_own_gaps(ending), logs.list_first_offsets(1)) == ("completed", [], [60] * 4)
 
 
+@pytest.mark.extended
 @virtually
 async def test_delete_records_at_a_leader_that_an_earlier_run_has_compared_stops_nothing(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -111,6 +114,7 @@ def deny_topic_configs(_, response):
             result.error_code = int(ErrorCode.TOPIC_AUTHORIZATION_FAILED)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("configs", "reason"),
     [
@@ -132,6 +136,7 @@ async def test_replica_that_may_be_ahead_by_a_loss_is_a_gap_and_is_not_elected(t
     assert reason in find_gap(ending, "the oldest records of partition orders-0")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("offset", [100, LOST])
 @virtually
 async def test_number_of_requests_does_not_grow_with_the_partitions(tmp_path, offset):
@@ -168,6 +173,7 @@ async def test_doubt_that_arises_during_the_watch_takes_back_the_pass(tmp_path):
     assert (bool(find_gap(ending, "the oldest records of partition orders-0")), is_verified(cluster)) == (True, False)
 
 
+@pytest.mark.extended
 @virtually
 async def test_leader_whose_log_expires_during_the_comparison_is_no_gap(tmp_path):
     async with serve_logs(tmp_path, configs=DAY, expired_count=END_OFFSET) as (cluster, logs):

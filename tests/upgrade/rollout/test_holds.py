@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+import pytest
 import trio
 
 from kafkaproto.kraft.metadata.features import MIGRATION
@@ -13,6 +14,7 @@ MIGRATION_EDITS = "edit=zookeeper.connect,zookeeper.metadata.migration.enable"
 SNAPSHOT_EDIT = "edit=metadata.log.max.record.bytes.between.snapshots"
 
 
+@pytest.mark.extended
 def test_finalize_holds_after_a_restart_and_passes_in_the_next_run(cluster):
     held = cluster.apply(finalize=True)
 
@@ -65,6 +67,7 @@ def test_no_way_back_is_offered_after_the_finalization(cluster):
     assert result.fields["goBackRestarts"] == []
 
 
+@pytest.mark.extended
 def test_brokers_that_started_under_an_old_controller_restart_once_more_before_the_hold(cluster):
     cluster.facts = build_cluster("3.7", brokers=(1, 2, 3), dynamic=False)
     cluster.show_processes()
@@ -80,6 +83,7 @@ def begin_migration(cluster):
     assert cluster.requests == []
 
 
+@pytest.mark.extended
 def test_finalize_passes_all_restarts_of_a_migration_but_not_the_next_hold(cluster):
     def restart(request):
         cluster.start(request.planned)

@@ -56,6 +56,7 @@ async def test_a_leader_that_loses_its_followers_gets_no_more_and_can_be_stopped
     assert check_stop(facts, FIRST, accept_outage=["orders"]).outcome == "passed"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("return_s", "kind"), [(62, "paused"), (95, "failed")])
 @virtually
 async def test_followers_of_the_probe_get_90_seconds_to_return_after_a_warning_with_the_remedy(
@@ -106,6 +107,7 @@ async def test_a_leader_is_not_blamed_for_a_follower_that_other_leaders_have_los
     assert "--accept-outage" not in ending.fields["goOn"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("options", "rebalances", "reason"),
     [
@@ -129,6 +131,7 @@ async def test_leaders_are_elected_only_where_kafka_or_the_operator_wants_that(t
         assert ending.fields["electLeaders"].endswith("--election-type preferred --all-topic-partitions")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("stable_for_s", [RunOptions.stable_for_s, 31])
 @virtually
 async def test_the_probe_is_watched_for_50_seconds_unless_the_stable_time_is_below_its_default(tmp_path, stable_for_s):
@@ -140,6 +143,7 @@ async def test_the_probe_is_watched_for_50_seconds_unless_the_stable_time_is_bel
     assert 50 <= times["restarted", FIRST] - times["notice", FIRST] < 60
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("topic", [OFFSETS, TopicSpec("followed", ((1, 2, 3),))])
 @virtually
 async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, topic):
@@ -150,6 +154,7 @@ async def test_a_broker_without_a_suitable_partition_is_not_elected(tmp_path, to
     assert gap == "leadership: it led no partition that has a follower and is not internal"
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_denied_election_stops_nothing(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -160,6 +165,7 @@ async def test_a_denied_election_stops_nothing(tmp_path):
     assert list_items(ending, "Not verified")[-1] == ACL_CAUTION
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_dry_run_elects_no_leader_for_a_pending_node(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -169,6 +175,7 @@ async def test_a_dry_run_elects_no_leader_for_a_pending_node(tmp_path):
         assert FIRST not in cluster.list_leaders()
 
 
+@pytest.mark.extended
 @virtually
 async def test_leadership_is_not_called_verified_without_the_lag_time(tmp_path):
     def hide_lag_time(_, response):
@@ -186,6 +193,7 @@ async def test_leadership_is_not_called_verified_without_the_lag_time(tmp_path):
     ]
 
 
+@pytest.mark.extended
 @virtually
 async def test_an_ending_that_cannot_read_the_leaders_says_so(tmp_path, monkeypatch):
     async def fail(*_):
@@ -253,6 +261,7 @@ async def disturb_probes(cluster, make_records):
     return names
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @pytest.mark.parametrize(
     "change", [delete, recreate, partial(reassign, replicas=[1, 3]), partial(reassign, replicas=[2, 1])]

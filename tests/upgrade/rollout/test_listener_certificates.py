@@ -81,6 +81,7 @@ def parametrize(names, cases):
     return pytest.mark.parametrize(names, cases.values(), ids=cases)
 
 
+@pytest.mark.extended
 @parametrize(
     ("before", "after", "reason", "clients"),
     {
@@ -107,6 +108,7 @@ async def test_issuer_that_is_only_for_clients_is_a_defect(compare):
     assert defect.endswith("usage of its issuer lacks serverAuth (clients that reject it: OpenSSL, Go)")
 
 
+@pytest.mark.extended
 @parametrize(
     ("before", "after"),
     {
@@ -140,6 +142,7 @@ async def test_lost_intermediate_is_a_defect(compare, before, after):
     assert defect == LOST
 
 
+@pytest.mark.extended
 @parametrize(
     ("before", "after"),
     {
@@ -161,6 +164,7 @@ async def test_chain_that_leads_to_the_same_cas_is_no_change(compare, before, af
     assert await compare(before, after) == (None, [])
 
 
+@pytest.mark.extended
 @parametrize(
     ("before", "after"),
     {

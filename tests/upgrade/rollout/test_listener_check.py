@@ -1,5 +1,6 @@
 """A run stops at the first node with a listener that responds worse than before."""
 
+import pytest
 import trio
 
 from kafkaproto.kraft.metadata.registrations import Endpoint
@@ -17,6 +18,7 @@ from tests.upgrade.rollout.serving_cluster import (
 )
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_listener_that_no_longer_responds_stops_the_run_before_any_election(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -29,6 +31,7 @@ async def test_a_listener_that_no_longer_responds_stops_the_run_before_any_elect
         assert (await cluster.apply(accept=["listener=plaintext"], **QUICK)).kind == "completed"
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_load_balancer_that_lags_is_waited_for(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -38,6 +41,7 @@ async def test_a_load_balancer_that_lags_is_waited_for(tmp_path):
     assert "Listener PLAINTEXT fails" in cluster.list_events("waiting")[0].message
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_listener_that_was_out_of_reach_is_named_by_the_ending_of_a_later_run_too(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -51,6 +55,7 @@ async def test_a_listener_that_was_out_of_reach_is_named_by_the_ending_of_a_late
     ]
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_listener_that_advertises_the_address_of_another_node_stops_the_run(tmp_path):
     def add_listeners(node_id, endpoints, **options):
@@ -87,6 +92,7 @@ async def test_a_crash_is_not_waited_out_by_a_later_check(tmp_path):
         assert (await cluster.apply(wait_s=600)).message == "Node 2 is not stable."
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_listener_at_which_the_broker_hides_its_id_is_a_gap(tmp_path):
     def deny(_node_id, response):

@@ -83,6 +83,7 @@ def change(cluster, monkeypatch):
     return set_states
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "after", "reason", "acceptance"),
     [
@@ -108,6 +109,7 @@ def test_change_that_cuts_off_clients_stops_the_run_until_it_is_accepted(
     assert cluster.apply(accept=[acceptance]).kind == "held"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("before", "after", "gap", "is_verified"),
     [
@@ -209,6 +211,7 @@ def test_record_without_the_certificate_resumes_and_is_listed_as_not_verified(cl
     assert gap.startswith("On node 2, the purpose and the intermediate of the certificate of listener APPS: an earlier")
 
 
+@pytest.mark.extended
 @virtually
 async def test_certificate_of_a_verified_node_is_compared_after_a_restart_between_two_runs(tmp_path, monkeypatch):
     state = dict(WITH_CHAIN)
@@ -251,6 +254,7 @@ def test_accepted_change_excuses_a_rejection_only_if_it_requires_a_certificate(
     assert cluster.apply(accept=["change=ssl.client.auth,listener.security.protocol.map"]).kind == kind
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("old_port", "kind"), [(9094, "failed"), (9095, "held")], ids=["mistake", "router"])
 def test_port_of_another_sasl_listener_stops_the_run_only_if_it_is_new(cluster, change, old_port, kind):
     bind_other_listener(cluster)
@@ -322,6 +326,7 @@ def test_listener_whose_removal_is_accepted_is_listed(cluster, change):
     assert "the clients of listener APPS: it is gone" in str(ending.fields["notVerified"])
 
 
+@pytest.mark.extended
 def test_listener_that_was_not_compared_stays_listed_after_a_further_restart(cluster, change):
     change(UNTRUSTING, UNTRUSTING)
     cluster.apply(max_nodes=1)

@@ -4,6 +4,8 @@ import json
 import shlex
 from pathlib import Path
 
+import pytest
+
 from kafkaproto.protocol.error_codes import ErrorCode
 from kafkaupgrade import Goal
 from tests.upgrade.property.specs import TopicSpec
@@ -25,6 +27,7 @@ def read_elected_partitions(ending):
     return json.loads(Path(path).read_text())["partitions"]
 
 
+@pytest.mark.extended
 @virtually
 async def test_urgent_step_precedes_the_rollback_which_has_a_caution(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -51,6 +54,7 @@ async def test_election_leaves_out_the_partition_whose_loss_was_accepted(tmp_pat
     assert not any("accepted" in gap for gap in list_items(ending, "Not verified"))
 
 
+@pytest.mark.extended
 @virtually
 async def test_loss_that_arises_during_the_hold_stops_the_finalization(tmp_path):
     async with serve_logs(tmp_path, TWO_LED) as (cluster, logs):
@@ -64,6 +68,7 @@ async def test_loss_that_arises_during_the_hold_stops_the_finalization(tmp_path)
     assert "A retention that was raised" in ending.fields["goOn"]
 
 
+@pytest.mark.extended
 @virtually
 async def test_offsets_that_become_unreadable_during_the_hold_are_a_gap_and_get_no_election(tmp_path):
     async with serve_logs(tmp_path, TWO_LED) as (cluster, logs):
@@ -77,6 +82,7 @@ async def test_offsets_that_become_unreadable_during_the_hold_are_a_gap_and_get_
     assert any("first offsets" in gap for gap in list_items(ending, "Not verified"))
 
 
+@pytest.mark.extended
 @virtually
 async def test_election_leaves_out_a_replica_that_is_ahead_for_an_unknown_reason(tmp_path):
     configs = {"cleanup.policy": "compact,delete", "retention.bytes": "1000000"}

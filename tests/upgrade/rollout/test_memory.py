@@ -32,6 +32,7 @@ def interrupt_before_hold(cluster):
     cluster.on_event = lambda event: None
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("finalize", [False, True])
 def test_another_goal_keeps_the_hold_and_the_nodes_to_roll_back(cluster, finalize):
     interrupt_before_hold(cluster)
@@ -43,6 +44,7 @@ def test_another_goal_keeps_the_hold_and_the_nodes_to_roll_back(cluster, finaliz
     assert list_rollback(ending) == [(1, "4.1"), (3, "4.1"), (2, "4.1")]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("detour", "restart_count"), [(RESTART_ALL, 6), ("4.1", 3)])
 def test_a_goal_that_completes_in_between_keeps_them_too(cluster, detour, restart_count):
     cluster.show_processes()
@@ -70,6 +72,7 @@ def test_a_replaced_goal_that_has_restarted_nothing_is_forgotten(cluster):
     assert not cluster.state_file.exists()
 
 
+@pytest.mark.extended
 def test_a_rollback_ends_at_a_replaced_goal_that_was_finalized_by_hand(cluster):
     cluster.apply()
     cluster.facts = replace(cluster.facts, levels=build_cluster("4.2").levels)

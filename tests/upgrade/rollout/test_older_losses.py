@@ -11,6 +11,7 @@ FOLLOWED = TopicSpec("orders", ((1, 2, 3), (2, 3, 1), (1, 3, 2), (2, 1, 3)))
 OLDER = "older-loss=3"
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("dry_run", [True, False])
 @virtually
 async def test_run_lists_each_partition_of_an_older_loss_before_its_first_restart(tmp_path, dry_run):
@@ -28,6 +29,7 @@ async def test_run_lists_each_partition_of_an_older_loss_before_its_first_restar
     assert not (dry_run and cluster.state_file.exists())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("acceptance", [OLDER, "data-loss=3"])
 @virtually
 async def test_accepted_older_loss_stops_no_later_run_and_each_ending_names_it(tmp_path, acceptance):
@@ -44,6 +46,7 @@ async def test_accepted_older_loss_stops_no_later_run_and_each_ending_names_it(t
         ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("indexes", [[0], [2]], ids=["same partition", "other partition"])
 @pytest.mark.parametrize("is_at_restart", [False, True])
 @virtually
@@ -85,6 +88,7 @@ async def test_loss_in_a_restart_is_not_older(tmp_path):
             assert (ending.fields["accept"], "If COMMAND" in ending.fields["goOn"]) == ([LOSS], True)
 
 
+@pytest.mark.extended
 @virtually
 async def test_each_of_two_damaged_brokers_needs_its_own_acceptance(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):

@@ -25,6 +25,7 @@ def set_check(cluster, passes):
     return calls
 
 
+@pytest.mark.extended
 def test_the_check_runs_before_the_first_restart_after_each_node_and_before_the_irreversible_step(cluster):
     calls = set_check(cluster, lambda: None)
 

@@ -127,6 +127,7 @@ def test_the_commands_are_valid_and_spare_other_nodes(facts, commands):
     assert commands or removal.remark
 
 
+@pytest.mark.extended
 def test_an_announced_edit_that_command_has_not_made_gets_no_command(cluster):
     cluster.facts = build({MS: "-1"}, cluster_wide=HOUR)
     unchanged = {5: cluster.facts.static_configs[5]}
@@ -159,6 +160,7 @@ def test_a_sensitive_value_is_neither_printed_nor_stored(cluster):
     assert account["evidence"]["overrides"]["file_values"] == {CLIENT + KEY: "[hidden]"}
 
 
+@pytest.mark.extended
 def test_an_unedited_node_whose_value_changes_too_is_named(cluster):
     cluster.facts = configure(build({MS: "-1"}, cluster_wide=HOUR, edited_ids=[4]), 5, {MS: "-1"})
 
@@ -198,6 +200,7 @@ def edit_in_restarts(cluster, old, new):
     return mock.patch.object(static_configs, "list_controller_settings", list_settings)
 
 
+@pytest.mark.extended
 @virtually
 async def test_mock_nodes_get_the_command_only_after_the_last_restart_of_several_runs(tmp_path):
     async with serve(tmp_path) as cluster:

@@ -19,6 +19,7 @@ def restart_slowly(cluster, seconds):
     return restart
 
 
+@pytest.mark.extended
 def test_same_command_goes_on_after_each_pause_and_holds_before_it_finalizes(cluster):
     first = cluster.apply(max_nodes=1, finalize=True)
 

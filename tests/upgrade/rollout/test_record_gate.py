@@ -34,6 +34,7 @@ async def list_outcomes(cluster, **options):
     return [(await run_gate(cluster, node_id, **options))["outcome"] for node_id in (1, 2, 3, None)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("has_state", [True, False], ids=["state file", "no state file"])
 @virtually
 async def test_leader_cannot_be_stopped_until_its_follower_is_repaired(tmp_path, has_state):
@@ -59,6 +60,7 @@ async def test_follower_that_retention_has_put_ahead_blocks_no_stop(tmp_path):
         assert await list_outcomes(cluster) == ["passed"] * 4
 
 
+@pytest.mark.extended
 @virtually
 async def test_accepted_loss_blocks_no_stop_until_it_grows(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -70,6 +72,7 @@ async def test_accepted_loss_blocks_no_stop_until_it_grows(tmp_path):
         assert (await run_gate(cluster, LEADER))["outcome"] == "blocked"
 
 
+@pytest.mark.extended
 @virtually
 async def test_loss_that_has_spread_blocks_the_stops_that_would_delete_the_last_segments(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -121,6 +124,7 @@ async def test_leader_of_only_other_partitions_can_be_stopped(tmp_path):
         assert await list_outcomes(cluster) == ["passed", "passed", "blocked", "blocked"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("has_loss", "outcome"), [(False, "passed"), (True, "incomplete")])
 @virtually
 async def test_unreadable_offsets_are_reported_and_fail_the_gate_only_after_a_loss(tmp_path, has_loss, outcome):
@@ -152,6 +156,7 @@ async def test_broker_with_a_rejected_retention_is_not_elected_until_its_configs
         assert await list_outcomes(cluster) == ["passed"] * 4
 
 
+@pytest.mark.extended
 @virtually
 async def test_each_printed_gate_for_a_stop_obeys_the_state_file(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):
@@ -209,6 +214,7 @@ def assign_to_other_cluster(path):
     path.write_text(json.dumps(json.loads(path.read_text()) | {"cluster_id": "other"}))
 
 
+@pytest.mark.extended
 @virtually
 async def test_gate_reads_the_default_state_file_only_if_that_is_this_clusters(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
@@ -268,6 +274,7 @@ def test_unusable_state_file_is_an_error(tmp_path, monkeypatch, capsys, path, me
     assert message in capsys.readouterr().err
 
 
+@pytest.mark.extended
 @virtually
 async def test_exempt_topic_leaves_the_others_compared(tmp_path):
     async with serve_logs(tmp_path, LED) as (cluster, logs):

@@ -43,6 +43,7 @@ def assert_refused(cluster, result, reason=""):
     assert list(cluster.state_file.parent.iterdir()) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("value", FACTS_BY_ACCEPTANCE)
 def test_only_the_printed_acceptance_lets_a_run_begin(cluster, value):
     cluster.facts = FACTS_BY_ACCEPTANCE[value]

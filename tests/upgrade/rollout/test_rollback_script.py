@@ -76,6 +76,7 @@ def test_each_node_gets_the_operators_command_with_the_old_version_between_its_g
     assert not list(Path().glob("state.json*"))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("versions", [(), ("4.1",), ("4.1.PATCH",), ("4.2.2",), ("4.1.1;x",), ("4.1.1", "4.1.1")])
 def test_nothing_runs_without_the_old_patch_version(roll_back, versions):
     result, steps = roll_back(*versions)
@@ -83,6 +84,7 @@ def test_nothing_runs_without_the_old_patch_version(roll_back, versions):
     assert (result.returncode, steps) == (1, [])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("failing", ["ok-to-stop 3", "restart 3", "health 3"])
 def test_it_stops_at_the_first_failure_and_says_how_to_go_on(cluster, roll_back, failing):
     result, steps = roll_back("4.1.1", FAILING=failing)
@@ -105,6 +107,7 @@ def test_a_node_that_is_down_starts_first_and_a_skipped_one_not_at_all(roll_back
     assert steps == ["restart 2", "ok-to-stop 3", "restart 3", "health 3", "health 2"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("down", ["", "2"])
 def test_no_node_restarts_once_the_old_release_lacks_a_finalized_level(cluster, roll_back, down):
     result, steps = roll_back("4.1.1", LEVEL_STATUS="1", DOWN=down)
@@ -117,6 +120,7 @@ def test_no_node_restarts_once_the_old_release_lacks_a_finalized_level(cluster, 
     assert roll_back("4.1.1")[1] == STEPS
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("status", ["2", "3"])
 def test_unreadable_levels_keep_no_node_down_and_are_read_again_after_its_start(roll_back, status):
     result, steps = roll_back("4.1.1", LEVEL_STATUS=status, DOWN="2")
@@ -172,6 +176,7 @@ def test_the_script_has_a_node_before_its_command_runs(cluster):
     assert "Rolls back nodes 3, 2," in scripts[1]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("variables", "expected"), [({}, []), ({"RESTORED": "yes"}, [*STEPS, "health all"])])
 def test_edited_configs_must_be_restored_first(cluster, roll_back, variables, expected):
     cluster.facts = configure(build_cluster("3.9", brokers=(1, 2, 3)), 2, {"log.segment.bytes": "100"})

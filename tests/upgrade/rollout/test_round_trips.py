@@ -73,6 +73,7 @@ async def run_commands(**cluster_options):
     return of_health, of_stop, of_plan
 
 
+@pytest.mark.extended
 @each_access
 @virtually
 async def test_gates_and_plan_send_no_more_requests_for_many_topics(access):
@@ -81,6 +82,7 @@ async def test_gates_and_plan_send_no_more_requests_for_many_topics(access):
     assert [trips.count_requests() for trips in many] == [trips.count_requests() for trips in few]
 
 
+@pytest.mark.extended
 @each_access
 @virtually
 async def test_gates_and_plan_make_no_more_round_trips_for_many_brokers(access):
@@ -89,6 +91,7 @@ async def test_gates_and_plan_make_no_more_round_trips_for_many_brokers(access):
     assert [len(trips.deliveries) for trips in many] == [len(trips.deliveries) for trips in few]
 
 
+@pytest.mark.extended
 @virtually
 async def test_pages_of_topic_configs_share_a_round_trip(monkeypatch):
     options = {"topic_count": 5, "through_broker": True, "hides_controllers": True}

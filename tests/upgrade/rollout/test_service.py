@@ -6,6 +6,7 @@ from kafkaupgrade import RolloutError
 from tests.upgrade.rollout.serving_cluster import HIDDEN_LOG, OFFSETS, ORDERS, list_own_gaps, serve, virtually
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_healthy_node_is_verified_in_every_respect_and_leads_what_it_led(tmp_path):
     async with serve(tmp_path, ORDERS, OFFSETS) as cluster:
@@ -20,6 +21,7 @@ async def test_a_healthy_node_is_verified_in_every_respect_and_leads_what_it_led
     assert not any(body.NAME == "FindCoordinatorRequest" for _, body in cluster.requests)
 
 
+@pytest.mark.extended
 @virtually
 async def test_without_the_log_the_ending_says_what_needs_it(tmp_path):
     async with serve(tmp_path, **HIDDEN_LOG) as cluster:

@@ -56,6 +56,7 @@ def test_broker_that_does_not_fetch_needs_no_option(cluster):
     assert cluster.apply().kind == "held"
 
 
+@pytest.mark.extended
 def test_start_that_the_run_saw_fail_is_repeated_and_rolled_back_without_an_option(cluster):
     assert list_rollback_options(fail_start_of_broker_4(cluster)) == [4]
     assert cluster.apply().kind == "held"

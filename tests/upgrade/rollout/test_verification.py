@@ -100,6 +100,7 @@ def test_a_run_does_not_wait_for_a_supervisor_to_start_a_crashed_node(cluster):
     assert cluster.restarted_ids == [2]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("is_second_attempt", [False, True])
 def test_a_late_registration_is_no_crash(cluster, is_second_attempt):
     def restart(request):

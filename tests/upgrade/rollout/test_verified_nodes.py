@@ -41,6 +41,7 @@ def list_notices(cluster):
     return " ".join(event.message for event in cluster.list_events("notice"))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("access", [{}, HIDDEN_LOG])
 @virtually
 async def test_crash_after_done_stops_each_run_until_it_is_accepted(tmp_path, access):
@@ -72,6 +73,7 @@ async def test_headline_names_the_done_node_that_dies_during_the_next_restart_wi
     assert ending.fields["pendingNodeIds"] == [3]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [{"max_nodes": 1}, {"finalize": True}], ids=["pause", "hold"])
 @virtually
 async def test_crash_in_a_pause_or_hold_is_named_with_a_lost_directory_before_any_change(tmp_path, options):
@@ -107,6 +109,7 @@ async def test_controlled_restart_is_only_named_once_its_listeners_and_release_h
     assert "Verified: configs; directory ids; free space; first offsets; release; listeners" in list_notices(cluster)
 
 
+@pytest.mark.extended
 @virtually
 async def test_broker_that_leads_nothing_is_awaited_and_listed_as_not_verified(tmp_path):
     async with serve(tmp_path) as cluster, trio.open_nursery() as nursery:
@@ -121,6 +124,7 @@ async def test_broker_that_leads_nothing_is_awaited_and_listed_as_not_verified(t
     assert any(gap.startswith("On node 2, whether it has crashed") for gap in ending.fields["notVerified"])
 
 
+@pytest.mark.extended
 @virtually
 async def test_new_plan_does_not_start_a_crashed_leader_without_the_acceptance_or_its_directory(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -135,6 +139,7 @@ async def test_new_plan_does_not_start_a_crashed_leader_without_the_acceptance_o
         assert ending.fields["accept"] == ["new-directory=2"]
 
 
+@pytest.mark.extended
 @virtually
 async def test_node_that_misses_its_fetches_is_awaited_while_its_port_is_open(tmp_path):
     async with serve(tmp_path) as cluster:
@@ -146,6 +151,7 @@ async def test_node_that_misses_its_fetches_is_awaited_while_its_port_is_open(tm
     assert ending.message == "Node 2 has stopped responding since its restart."
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("goal", ["4.2", Goal(restart_all=True)])
 @pytest.mark.parametrize("node_id", [2, 1], ids=["first", "last"])
 def test_acceptance_in_advance_does_not_cover_a_new_process_within_the_run(cluster, goal, node_id):
@@ -256,6 +262,7 @@ def test_node_that_returns_by_itself_before_a_new_plan_starts_it_is_checked_agai
     assert cluster.apply(replan=True, finalize=True).fields["accept"] == ["risk=later-release"]
 
 
+@pytest.mark.extended
 def test_resumed_run_names_a_done_node_that_stays_down_and_remembers_that_after_its_start(cluster):
     cluster.show_processes()
     cluster.apply(max_nodes=1)
@@ -296,6 +303,7 @@ def test_crash_does_not_hide_the_damage_on_the_broker_that_is_restarting(cluster
         ]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("interrupts", "accept"), [(True, ACCEPT), (False, [*ACCEPT, "restarted=3"])])
 def test_failure_has_each_crash_whatever_happens_while_the_last_broker_is_awaited(cluster, interrupts, accept):
     def restart(request):

@@ -56,6 +56,7 @@ def run_script(advice, **variables):
     return subprocess.run(command, env={"PATH": os.environ["PATH"], **variables}, capture_output=True, check=False)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("after", "moves"), [(AFTER, ["orders-1: from /b to /a", "orders-3: from /b to /c"]), (BEFORE, [])]
 )
@@ -168,6 +169,7 @@ async def fail_and_strand_partition(cluster, **options):
     await cluster.simulated.write(PartitionChangeRecord(topic_id=topic_id, partition_id=0, leader=-1))
 
 
+@pytest.mark.extended
 @virtually
 async def test_a_resumed_roll_restarts_a_broker_with_a_stranded_partition(tmp_path):
     options = {"accept": ["offline=single"], **QUICK}

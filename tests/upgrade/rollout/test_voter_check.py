@@ -39,6 +39,7 @@ def test_limit_is_named_before_the_question_and_in_the_ending(cluster, settings)
     assert any(gap.startswith(f"On nodes 2, 3, {GAP}") for gap in ending.fields["notVerified"])
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("settings", [{}, TLS, MUTUAL_TLS | {OWN_CLIENT_AUTH: "none"}])
 def test_voters_without_authentication_get_no_warning(cluster, settings):
     secure(cluster, settings)

@@ -226,6 +226,7 @@ def test_password_in_a_named_input_is_hidden():
     assert "wonderland" not in json.dumps(report.as_json())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("fail_on", "outcomes"), [(None, {"passed": 1, "warnings": 1}), ("all", {"failed": 1})])
 def test_fixture_shows_a_risk_and_fails_only_on_request(fail_on, outcomes, pytester):
     pytester.makepyfile(f"""

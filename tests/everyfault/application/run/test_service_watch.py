@@ -130,6 +130,7 @@ async def test_service_is_not_stopped_before_its_write_has_ended(run, begin, aut
         assert (await wait(QUIET_S + 0.5)).reason is StopReason.COMMITTED
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("begin", [begin_write, begin_transaction])
 async def test_write_that_never_ends_is_a_stall(run, begin, autojump_clock):
     async with watch_service(run) as wait:
@@ -168,6 +169,7 @@ async def test_time_in_which_a_fault_keeps_the_service_waiting_is_no_stall(run, 
             assert await wait(TIMEOUT_S + 5) is None
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("carries_inputs", [True, False])
 async def test_slow_topic_is_awaited_only_if_it_carries_the_inputs(tmp_path, carries_inputs, autojump_clock):
     values = "abcdefghijkl"
@@ -238,6 +240,7 @@ async def add_backlog(run, values):
     run.broker.append(INPUT, build_records(values))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("commits", [True, False])
 async def test_backlog_stalls_only_once_no_further_id_arrives(run, commits, autojump_clock):
     await learn_pace(run, commits=commits)
@@ -252,6 +255,7 @@ async def test_backlog_stalls_only_once_no_further_id_arrives(run, commits, auto
         assert (await wait(2)).reason is StopReason.STALLED
 
 
+@pytest.mark.extended
 async def test_service_that_works_on_a_whole_poll_before_it_writes_gets_time_for_that(tmp_path, autojump_clock):
     run = SimulatedRun(tmp_path, quiet_time=QUIET_S)
     async with watch_service(run) as wait:

@@ -45,6 +45,7 @@ def run_trial(usual=RELAY, **settings):
     return [fault.name for fault in faults if fault.arrival.has_copies], report
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("faults", [None, "all"])
 @pytest.mark.parametrize("output", OUTPUTS)
 def test_only_the_option_adds_the_cases_with_invented_records(output, faults):

@@ -31,6 +31,7 @@ def list_names(faults=None, **options):
     return list(map(format_case, select(faults, **options)))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("service", [True, False])
 @pytest.mark.parametrize(
     "name", ["rejected-batch", "http-503", "crash", "outage", "lost-response", "slow-call", "long-outage", "drop=after"]

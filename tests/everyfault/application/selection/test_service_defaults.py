@@ -109,6 +109,7 @@ def test_input_of_a_setup_rules_out_the_situations():
         list_names(is_fed=False, faults="gaps")
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "name", ["resume", "expired-offset", "gaps", "bad-record", "no-offset", "crash", "sigterm", "drop=before"]
 )
@@ -119,6 +120,7 @@ def test_trigger_is_listed_with_its_option_unless_it_was_provoked(name):
     assert not option.search(describe_untried())
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "text",
     [
@@ -136,6 +138,7 @@ def test_trigger_without_a_default_case_is_listed(text):
     assert text in describe_untried()
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("options", [{}, {"topics": "uvwxyz"}, {"is_fed": False}, {"faults": "rebalance"}])
 def test_text_has_only_the_omissions_of_this_service_each_with_an_option(options):
     omissions = measure_coverage(**options).omissions

@@ -52,6 +52,7 @@ def read_field(record, name="id"):
     return json.loads(record.entry.value).get(name)
 
 
+@pytest.mark.extended
 @ANY_SETTINGS
 @pytest.mark.parametrize(
     ("orders", "partition_count"),
@@ -92,6 +93,7 @@ def test_churn_gets_only_whole_groups_with_ascending_ids(settings):
     assert (list(map(len, blocks)), ids) == ([21] * 71 + [7], sorted(ids))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("count", "key_count"), [(1600, 1), (5000, 3)])
 def test_long_input_with_few_keys_gets_all_its_copies(count, key_count):
     inputs = build_inputs(list_orders(count, key_count), KEYED)
@@ -102,6 +104,7 @@ def test_long_input_with_few_keys_gets_all_its_copies(count, key_count):
     assert (sum(map(len, blocks)), len(large_burst)) == (1500, 1500)
 
 
+@pytest.mark.extended
 def test_bursts_of_a_backlog_divide_no_group():
     bursts = build_layout(build_inputs(list_orders(key_count=4), KEYED), KEYED).choose_bursts()
 
@@ -109,12 +112,14 @@ def test_bursts_of_a_backlog_divide_no_group():
     assert (len(bursts) > 3, sum(map(len, keys))) == (True, len(set().union(*keys)))
 
 
+@pytest.mark.extended
 def test_copy_of_keyed_input_is_in_the_partition_of_its_key():
     entries = [copy.record.entry for copy in choose_copies(build_inputs(list_orders(), KEYED, 3), KEYED, 3)]
 
     assert [entry.partition for entry in entries] == [hash_key(entry.key) % 3 for entry in entries]
 
 
+@pytest.mark.extended
 @ANY_SETTINGS
 def test_each_record_is_copied_and_the_ids_ascend(settings):
     inputs = build_inputs(list_orders(), settings)
@@ -125,6 +130,7 @@ def test_each_record_is_copied_and_the_ids_ascend(settings):
     assert ({copy.original for copy in copies}, numbers) == (set(inputs), sorted(numbers))
 
 
+@pytest.mark.extended
 @ANY_SETTINGS
 def test_both_sides_of_a_join_are_in_the_same_partition(settings):
     orders = list_orders()
@@ -140,6 +146,7 @@ def test_both_sides_of_a_join_are_in_the_same_partition(settings):
     assert max(count_by_partition(copies).values()) > 1000
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("settings", "refund_key", "stays_in_partition"),
     [(UNKEYED, b"refund-%d", True), (KEYED, b"payment-%d", True), (KEYED, b"refund-%d", False)],
@@ -159,6 +166,7 @@ def test_refund_is_copied_only_with_its_payment(settings, refund_key, stays_in_p
     assert max(count_by_partition(copies).values()) > 1000
 
 
+@pytest.mark.extended
 def test_backlog_is_complete_if_the_ids_do_not_suffice_for_all_spare_copies():
     orders = [(b"customer-%d" % number, b"\nA%d" % (7001 + number)) for number in range(20)]
 

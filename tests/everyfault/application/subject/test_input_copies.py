@@ -32,6 +32,7 @@ def list_copies(inputs, path, count=1500):
     return [copy.record.entry for copies in copy_inputs(inputs, [path], count) for copy in copies]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("ids", "form"),
     [
@@ -94,6 +95,7 @@ def test_equal_keys_stay_equal_within_a_round():
     assert keys == [b"alicf", b"boc", b"alicf", b"alicg", b"bod", b"alicg"]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("template", [b"\n%s", b"\0\0\0\0\x01\n%s\xfa\x01", b"\n\x05%s\x10}"])
 @pytest.mark.parametrize("path", [VALUE, ("value", 0)])
 def test_binary_record_keeps_its_length_and_its_other_bytes(template, path):
@@ -138,6 +140,7 @@ def copy_by_link(inputs, outputs):
     return link, list_copies(inputs, link.input_path)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     ("ids", "form"),
     [
@@ -159,6 +162,7 @@ def test_whole_avro_string_is_the_id_although_its_length_is_a_letter_or_a_digit(
     assert len({each for each in new_ids if re.fullmatch(form, each)}.difference(ids)) == 1500
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "rest", [b"\x0ca@b.de\xfa\x01", b"2alice.johnson@example.com\xfa\x01", b"B\x0ca@b.de"], ids=repr
 )
@@ -184,6 +188,7 @@ def test_text_that_spans_two_fields_by_chance_is_no_id():
     assert values == [start + b"ORD-%d" % (10021 + number) for number, start in enumerate(starts)]
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(
     "build_key",
     [

@@ -55,6 +55,7 @@ def test_batch_in_a_dead_letter_topic_leaves_nothing_behind(pack):
     assert (result.shown, result.delivery.rules) == ("ok", {"dead-letter": 5})
 
 
+@pytest.mark.extended
 @each_form
 @pytest.mark.parametrize(
     ("batches", "shown", "counts"),
@@ -72,12 +73,14 @@ def test_outcome_and_counts_apply_to_items(pack, batches, shown, counts):
     assert (result.shown, result.delivery[:3], result.delivery.rules) == (shown, counts, {})
 
 
+@pytest.mark.extended
 @each_form
 @pytest.mark.parametrize(("batches", "shown"), [([ORDERS], "ok"), ([ORDERS[::-1]], "reordered 1/1")])
 def test_order_applies_to_items(pack, batches, shown):
     assert judge(pack, batches, ordered=True).shown == shown
 
 
+@pytest.mark.extended
 @each_form
 @pytest.mark.parametrize(("pattern", "shown"), [(r'A\d+|"amount"', "ok"), (r'(?:amount": |,)(\d+)', "unexpected 1/1")])
 def test_pattern_applies_to_items(pack, pattern, shown):
@@ -134,6 +137,7 @@ def test_repeated_item_in_an_output_that_varies_keeps_its_usual_words():
     assert (result.right, result.delivery.fates) == (True, {"delivered": len(ORDERS)})
 
 
+@pytest.mark.extended
 def test_bulk_requests_of_a_large_input_have_a_certain_link():
     orders = [{"id": f"A{number}"} for number in range(7001, 7601)]
 

@@ -56,6 +56,7 @@ async def test_copied_brokers_are_fenced_only_after_a_broker_registers(mock, aut
     assert_every_partition_has(peer, leader=1, isr=[1])
 
 
+@pytest.mark.extended
 async def test_expired_session_changes_every_partition_in_bounded_batches(mock, autojump_clock):
     peer = Peer(mock._node.controller)
     # Once the sessions of the copied brokers are overdue, broker 1 takes over all partitions.
@@ -68,6 +69,7 @@ async def test_expired_session_changes_every_partition_in_bounded_batches(mock, 
     assert max(len(batch.records) for batch in peer.controller.log) == BATCH_SIZE
 
 
+@pytest.mark.extended
 async def test_event_split_into_batches_writes_each_change_once(mock):
     peer = Peer(mock._node.controller)
     expected = handle_broker_fenced(peer.controller.state, broker_id=2)

@@ -111,6 +111,7 @@ def start_fetching_process(cache: Path) -> subprocess.Popen[bytes]:
     return subprocess.Popen([sys.executable, "-c", code, str(cache)], stdout=subprocess.PIPE, env=env)
 
 
+@pytest.mark.extended
 @posix_only
 def test_concurrent_fetches_share_one_download(tmp_path: Path, fake_maven: Path) -> None:
     cache = tmp_path / "cache"

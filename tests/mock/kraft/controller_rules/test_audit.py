@@ -260,6 +260,7 @@ async def test_nothing_is_audited_without_constraints() -> None:
         assert (await upgrade(peer, level=33)).code == ErrorCode.NONE
 
 
+@pytest.mark.extended
 def test_config_definitions_are_not_imported_without_constraints() -> None:
     """Most nodes need no config definitions, whether they accept or reject a change of metadata.version."""
     program = """

@@ -88,6 +88,7 @@ def test_alter_enforces_the_old_minimum_before_the_upgrade(mock):
     assert set_segment_bytes(mock, OLD_MINIMUM - 1) == FAILURE
 
 
+@pytest.mark.extended
 def test_small_topic_segments_fail_the_upgrade_check_from_4_1(mock):
     assert run_upgrade_check(mock, release="4.0") == SUCCESS
     assert run_upgrade_check(mock, release="4.1") == FAILURE

@@ -133,6 +133,7 @@ def test_unfinished_transaction_stays_open(tmp_path: Path) -> None:
     assert 7 not in result.image.registrations
 
 
+@pytest.mark.extended
 def test_memory_use_depends_on_the_image_and_not_the_log(tmp_path: Path) -> None:
     """A log of many times the size of its image is loaded in the memory of a few batches."""
     partition = write_cluster_directory(tmp_path) / PARTITION

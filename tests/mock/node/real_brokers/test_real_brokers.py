@@ -80,6 +80,7 @@ def test_proxy_ports_are_closed_after_a_failed_start(install_java):
         socket.create_connection(("127.0.0.1", port))
 
 
+@pytest.mark.extended
 def test_missing_java_fails_the_start(without_java):
     result = subprocess.run(COMMAND, capture_output=True, text=True, timeout=60, check=False)
     assert result.returncode == 1
@@ -111,6 +112,7 @@ def test_failed_start_stops_the_other_brokers(install_java, tmp_path):
     assert list((tmp_path / "tmp").iterdir()) == []
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize(("signal_number", "exit_code"), [(signal.SIGKILL, -signal.SIGKILL), (signal.SIGTERM, 0)])
 def test_broker_ends_with_the_mock(install_java, tmp_path, signal_number, exit_code):
     """The broker holds a FIFO open. Opening it waits for the broker's start, and it becomes readable at its exit."""

@@ -57,6 +57,7 @@ def test_each_layout_gives_the_same_row(tmp_path, layout, time):
     assert evidence.is_complete
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("splitter", SPLITTERS.values(), ids=SPLITTERS)
 def test_a_long_line_that_a_runtime_has_split_anywhere_is_joined(tmp_path, splitter):
     line = build_line(response="x" * 150)
@@ -66,6 +67,7 @@ def test_a_long_line_that_a_runtime_has_split_anywhere_is_joined(tmp_path, split
         assert replace(client, last_seen=LOCAL) == APP, size
 
 
+@pytest.mark.extended
 def test_the_size_of_a_block_changes_nothing(tmp_path, monkeypatch, seed):
     rng = random.Random(seed)
     lines = [
@@ -228,6 +230,7 @@ def build_mixed_lines():
     return [build_line(f"app-{number}", (0, version)) for number, version in enumerate([9, 9, 2, 2, 9, 9])]
 
 
+@pytest.mark.extended
 def test_a_log_that_a_terminal_has_wrapped_is_read_whole(tmp_path):
     for width in range(20, 200):
         text = "".join(f"{part}\n" for line in build_mixed_lines() for part in split(line.rstrip(), width))
@@ -306,6 +309,7 @@ def test_nul_at_a_line_break_does_not_end_a_record(tmp_path):
     assert read(tmp_path, build_line(api=(0, 9)) + line).is_complete
 
 
+@pytest.mark.extended
 def test_a_record_beyond_the_size_limit_raises_no_doubt(tmp_path):
     lines = [build_line(api=(3, 9), response="x" * 2 * log_blocks.MAX_RECORD_BYTES), build_line(api=(0, 9))]
 
@@ -318,6 +322,7 @@ def test_a_server_log_that_names_fields_of_records_raises_no_doubt(tmp_path):
     assert read(tmp_path, (build_line(api=(0, 9)) + error) * 3).is_complete
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("held_bytes", [0, quick_search.MAX_HELD_BYTES])
 def test_skipping_repeated_requests_changes_no_row(tmp_path, monkeypatch, seed, held_bytes):
     rng = random.Random(seed)

@@ -141,6 +141,7 @@ def test_a_zip_archive_that_is_joined_to_another_file_is_not_checked(tmp_path):
     assert not read(tmp_path, archive + LOG * 1_000).is_complete
 
 
+@pytest.mark.extended
 def test_no_damaged_byte_in_the_directory_of_a_zip_archive_hides_a_member(tmp_path):
     archive = pack_zip({"é.log": LOG, "logs/b.log": build_line("b").encode()})
 
@@ -172,6 +173,7 @@ def test_archives_may_be_nested_only_to_a_limit(tmp_path):
         read(tmp_path, gzip.compress(twice_packed))
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("compress", [gzip.compress, bz2.compress, lzma.compress])
 def test_a_compressed_file_with_an_unreadable_later_part_is_not_checked(tmp_path, compress):
     part = compress(LOG * 1_000)

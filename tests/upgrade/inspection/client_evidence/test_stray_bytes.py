@@ -71,6 +71,7 @@ def test_old_client_before_stray_bytes_is_still_named(tmp_path, seed, encoding):
     assert (list_ids(evidence), has_stray_bytes(evidence)) == (["app"], True)
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("block_bytes", [7, log_blocks.BLOCK_BYTES])
 @pytest.mark.parametrize(
     ("mark", "encoding"),
