@@ -13,9 +13,6 @@ from tests.compatibility import loss_states
 from tests.compatibility.recordings import find_differences
 from tests.compatibility.state_files import resume
 
-pytestmark = [pytest.mark.extended, pytest.mark.core]
-
-
 STAGES = {
     f"{path.stem} {name}": stage
     for path in sorted(Path(__file__).parent.glob("data/state-files/*.json"))
@@ -39,6 +36,7 @@ LOSS_STATES = {
 }
 
 
+@pytest.mark.extended
 @pytest.mark.parametrize("name", STAGES)
 def test_released_state_file_resumes_with_the_same_changes_and_endings(name, tmp_path):
     stage = STAGES[name]
@@ -118,6 +116,8 @@ def test_filled_file_of_version_5_has_valid_records_and_keeps_every_value(tmp_pa
     assert json.loads(path.read_text()) == json.loads(FILLED_VERSION_5.read_text())
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @pytest.mark.parametrize(("release", "history"), LOSS_STATES)
 def test_released_state_file_with_a_loss_resumes_with_the_same_endings(release, history):
     released = LOSS_STATES[release, history]

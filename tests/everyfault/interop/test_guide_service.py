@@ -15,7 +15,7 @@ from tests.support.docs.console import Session, parse_steps
 from tests.support.docs.pages import find_files
 from tests.support.paths import ROOT
 
-pytestmark = [pytest.mark.core, pytest.mark.usefixtures("newest_kafka")]
+pytestmark = pytest.mark.usefixtures("newest_kafka")
 
 PAGE = (ROOT / "docs/guides/testing/delivery.md").read_text("utf-8")
 CRASH_BEFORE_WRITE = "crash=before@Produce#1"
@@ -54,6 +54,7 @@ def test_service_that_commits_first_loses_a_record(tmp_path, request):
     save_screenshot(figure, "lost-record")
 
 
+@pytest.mark.core
 def test_example_prints_what_the_readme_shows(tmp_path):
     port = reserve_port()
     copy_examples(tmp_path / "examples", port)
@@ -63,6 +64,7 @@ def test_example_prints_what_the_readme_shows(tmp_path):
         session.check(*parse_steps(find_files(page)["verdict.txt"]))
 
 
+@pytest.mark.core
 def test_service_that_commits_last_only_repeats_a_record(tmp_path):
     write, commit = re.search(r"```text\n(.*\n)(.*\n)```", PAGE).groups()
     repaired = LOSSY_SERVICE.replace(commit + write, write + commit)

@@ -5,6 +5,7 @@ from unittest.mock import Mock
 
 import pytest
 
+from scripts.long_forms.checkout import Checkout
 from scripts.long_forms.parts import RESULTS_VARIABLE
 from tests.everyfault.long_forms import delivery, delivery_page, recording
 from tests.everyfault.long_forms.applications import APPLICATIONS
@@ -172,8 +173,8 @@ def test_interrupted_entry_keeps_its_earlier_rows(check_first_service):
 
 
 def test_resumed_entry_keeps_the_accusation_of_a_trial_that_had_ended(check_first_service, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    monkeypatch.setenv(RESULTS_VARIABLE, "parts")
+    monkeypatch.setattr(Checkout, "hash_code", lambda _: "the same code")
+    monkeypatch.setenv(RESULTS_VARIABLE, str(tmp_path / "parts"))
     with pytest.raises(IndexError):
         check_first_service(LOSS)
 

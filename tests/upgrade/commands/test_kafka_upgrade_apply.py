@@ -18,7 +18,7 @@ from kafkaupgrade import Event, EventKind
 from kafkaupgrade.commands.apply_output import EventPrinter
 from mockcontroller import running_cluster
 
-pytestmark = [pytest.mark.extended, pytest.mark.core]
+pytestmark = pytest.mark.extended
 
 
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
@@ -125,6 +125,7 @@ def assert_error(process, message):
     assert message in errors
 
 
+@pytest.mark.core
 def test_it_asks_and_then_shows_the_progress_of_each_node(operator):
     declined = operator.start("")
     assert "not approved" in declined.communicate("", TIMEOUT_S)[0]

@@ -14,7 +14,7 @@ import pytest
 from scripts.site.demo_picture import PICTURE, draw, select_excerpt
 from tests.support.terminals import ROWS, list_wide_prose, running_on_terminal
 
-pytestmark = [pytest.mark.extended, pytest.mark.core]
+pytestmark = pytest.mark.extended
 
 
 PROGRAM = Path(sys.executable).with_name("kafka-upgrade")
