@@ -40,7 +40,7 @@ def list_directory_markers(path, config):
 
 @pytest.hookimpl(wrapper=True, optionalhook=True)
 def pytest_xdist_auto_num_workers(config):
-    """Give the tests of ``.ci/run`` a further worker, which uses the time that the others wait for timers and the disk."""
+    """Give the tests of ``.ci/run`` a further worker, for the time that the others wait for timers and the disk."""
     processor_count = yield
     return processor_count + 1 if config.getoption("markexpr") in (_QUICK, "core") else processor_count
 
