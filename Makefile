@@ -114,9 +114,9 @@ test-extended: $(KERBEROS_READY) ## run the slow tests, and those with real node
 
 # Where CI is true, a test that lacks Java or another program fails instead of being skipped.
 soak: setup ## run the randomized tests at full size on a new seed, and the longest tests (AREA or TESTS)
-	@CI=true PYTEST_TIMEOUT=0 KAFKAPROTO_ROUNDS=$${KAFKAPROTO_ROUNDS:-20} \
-		KAFKAPROTO_SEED=$${KAFKAPROTO_SEED:-$$($(BIN)/python -c 'import random; print(random.getrandbits(32))')} \
-		$(call run_tests,soak) -rfEsP
+	@export KAFKAPROTO_SEED=$${KAFKAPROTO_SEED:-$$($(BIN)/python -c 'import random; print(random.getrandbits(32))')}; \
+		CI=true PYTEST_TIMEOUT=0 KAFKAPROTO_ROUNDS=$${KAFKAPROTO_ROUNDS:-20} \
+		$(call run_tests,soak) -rfEsP --hypothesis-seed=$$KAFKAPROTO_SEED
 
 # The extra is not in the lock file, since it needs MIT Kerberos's headers. Without optimization it compiles much faster.
 $(KERBEROS_READY): | setup

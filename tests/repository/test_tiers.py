@@ -25,7 +25,7 @@ FILES = {
         ("soak", ["test_core", "test_long", "test_random", "test_slow"]),
         ("extended and not soak_only", ["test_core", "test_marked", "test_not_excepted", "test_slow"]),
         ("core", ["test_core"]),
-        ("debian and not extended", ["test_parser"]),
+        ("debian", ["test_parser"]),
     ],
 )
 def test_each_tier_selects_its_tests(pytester, monkeypatch, expression, names):

@@ -3,8 +3,6 @@
 ``pyproject.toml`` explains the markers. Each target of the Makefile selects its tests by those alone.
 """
 
-import re
-
 import pytest
 
 from tests.support.seeding import IS_SOAK, ROUNDS, SEED
@@ -57,8 +55,8 @@ def pytest_ignore_collect(collection_path, config):
     directory_markers = list_directory_markers(collection_path, config)
     if expression == _QUICK and "extended" in directory_markers:
         required = "quick"
-    elif match := re.fullmatch(r"(core|debian|pure|sanitized|soak)( and not extended)?", expression):
-        required = match[1]
+    elif expression in ("core", "debian", "pure", "sanitized", "soak"):
+        required = expression
     else:
         return None
     may_match = required in directory_markers or f"mark.{required}" in collection_path.read_text("utf-8")

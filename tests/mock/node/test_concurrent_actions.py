@@ -1,7 +1,7 @@
 """Tests random node actions from several threads, beside clients and faults.
 
 No action may hang or fail unexpectedly, and no acknowledged write may be lost. The seed decides each thread's actions,
-and the system their interleaving. `make test` runs a few histories, and `make soak AREA=mock` 200.
+and the system their interleaving. `make test-extended` runs a few histories, and `make soak AREA=mock` 200.
 """
 
 import contextlib

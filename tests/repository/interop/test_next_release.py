@@ -99,7 +99,7 @@ def test_key_94_has_the_messages_of_kip_1312(source):
 
 
 def test_headers_and_versions_of_the_new_release_work(source):
-    """These quick tests take their versions from the newest release. One opens with the highest ApiVersions."""
+    """These tests take their versions from the newest release. One opens with the highest ApiVersions."""
     tests = [
         "tests/client/admin/test_connection.py",
         "tests/codec/messages/test_fast_back_ends.py",

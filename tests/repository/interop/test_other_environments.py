@@ -34,7 +34,7 @@ def test_text_parsers_and_security_pass_on_debians_own_python(tmp_path):
     if subprocess.run(check_version, check=False).returncode:
         skip_or_fail(f"{DEBIAN_PYTHON} is older than 3.11")
     # Without the C extension, as after the README's installation.
-    settings = [f"VENV={tmp_path}/venv", f"PYTHON={DEBIAN_PYTHON}", "MARKERS=debian and not extended"]
+    settings = [f"VENV={tmp_path}/venv", f"PYTHON={DEBIAN_PYTHON}", "MARKERS=debian"]
     assert_succeeds("make", "test", *settings, KAFKAPROTO_PURE="1")
 
 
