@@ -116,7 +116,8 @@ def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester,
             every_fault(unregister, **OPTIONS)
     """)
 
-    result = pytester.runpytest_subprocess("-W", "error::UserWarning")
+    # The imported module uses that marker.
+    result = pytester.runpytest_subprocess("-W", "error::UserWarning", "-o", "markers=extended")
 
     assert result.ret == pytest.ExitCode.OK
     assert CASE in result.stdout.str()

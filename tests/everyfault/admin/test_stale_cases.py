@@ -49,7 +49,7 @@ def test_default_case_only_warns(tmp_path):
 def test_warning_does_not_fail_a_suite_that_turns_warnings_into_errors(pytester, monkeypatch):
     monkeypatch.setenv("PYTHONPATH", str(ROOT))
     pytester.makepyfile(f"""
-        from {__name__} import BROKERS, set_quota
+        from {set_quota.__module__} import BROKERS, set_quota
 
         def test_quota(every_fault):
             every_fault(set_quota, **BROKERS)
