@@ -66,7 +66,6 @@ def test_round_trip_keeps_a_marked_registration(tmp_path: Path) -> None:
     assert batches == [(0, 3, True, 7), (3, 2, False, 7), (5, 1, True, 7)]
 
 
-@pytest.mark.extended
 def test_large_snapshots_are_several_batches(tmp_path: Path) -> None:
     count = 2 * BATCH_RECORDS + 1
     with SnapshotWriter(tmp_path, end_offset=1, epoch=1, timestamp=9) as snapshot:

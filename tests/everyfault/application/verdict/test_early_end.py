@@ -96,6 +96,15 @@ def test_further_run_that_fails_too_leaves_the_missing_records_unchecked(exit_co
     assert "missing records were not checked" in remark.text
 
 
+@pytest.mark.parametrize("is_service", [False, True])
+def test_new_start_hides_no_loss_of_a_service_that_has_exited_by_itself(is_service):
+    baseline = build_baseline(build_run("abc"), service=is_service)
+
+    rewritten = list_rewritten_losses(build_run("aabc", before_rerun=build_run("a")), baseline)
+
+    assert bool(rewritten) != is_service
+
+
 def test_new_start_is_noticed_although_another_output_is_idempotent():
     def build_upserting_run(records, **fields):
         return build_run(records, topics={"table": "abc"}, outputs=Outputs([OUTPUT_TOPIC, "table"]), **fields)

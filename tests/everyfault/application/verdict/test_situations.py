@@ -120,6 +120,14 @@ def test_commits_must_pass_a_gap(offsets, verdict):
     assert judge("gaps", INPUTS, UNCOMMITTED, committed={INPUT_TOPIC: [(0, offset) for offset in offsets]}) == verdict
 
 
+@pytest.mark.parametrize(("records", "is_uncommitted"), [("abc", True), (INPUTS, False)], ids=["stops", "only retries"])
+def test_service_that_stalls_at_a_bad_record_gets_no_rerun(records, is_uncommitted):
+    log = {"has_uncommitted_bad_record": is_uncommitted}
+    run = build_situation("bad-record", records, build_stall(), log, committed_count=len(records))
+
+    assert not needs_rerun(build_case("bad-record@Input#4"), run, build_baseline(build_usual(), service=True))
+
+
 def test_second_instance_is_restarted_before_a_record_is_lost():
     attempt = DONE._replace(stop=DONE.stop._replace(has_awaited_retry=True))
     run = build_situation("takeover", "abc", attempt, faults=FaultLog(has_clean_restart=True))
