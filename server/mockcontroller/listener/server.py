@@ -73,11 +73,11 @@ class SessionServer(Generic[S]):
         self._accept_scope = trio.CancelScope()
 
     def _create_session(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery | None
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery
     ) -> S:
         """Create the session for a new connection.
 
-        ``background_nursery``, if given, runs tasks that serve several streams.
+        ``background_nursery`` runs tasks that serve several streams.
         """
         raise NotImplementedError
 
@@ -124,11 +124,7 @@ class SessionServer(Generic[S]):
         self._accept_scope.cancel()
 
     async def _admit(
-        self,
-        stream: trio.abc.Stream,
-        peer: str,
-        listener: ListenerConfig,
-        background_nursery: trio.Nursery | None,
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery
     ) -> S | None:
         """Create and register a session, or return ``None`` if that fails or a limit rejects the connection."""
         reached_limit = self._describe_reached_limit(stream)
@@ -298,12 +294,11 @@ class Server(SessionServer["ClientSession"]):
                 session.stop()
 
     def _create_session(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery | None
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery
     ) -> ClientSession:
         # Imported at the first connection, since it pulls in the codec.
         from mockcontroller.listener.session import ClientSession
 
-        watch = None if background_nursery is None else self._ensure_watch(background_nursery)
         session = ClientSession(
             self._controller,
             stream,
@@ -312,7 +307,7 @@ class Server(SessionServer["ClientSession"]):
             listener=listener,
             access=self._security_by_listener.get(listener.name),
             on_request=self._on_request,
-            watch=watch,
+            watch=self._ensure_watch(background_nursery),
             on_release=self._forget_connection,
         )
         session.answer = self._handle_request

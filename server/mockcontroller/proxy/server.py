@@ -33,7 +33,7 @@ class BrokerProxy(SessionServer[ProxySession]):
         self._hooks = hooks
 
     def _create_session(
-        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery | None
+        self, stream: trio.abc.Stream, peer: str, listener: ListenerConfig, background_nursery: trio.Nursery
     ) -> ProxySession:
         assert isinstance(stream, trio.SocketStream), "a proxy serves only its own TCP listeners"
         return ProxySession(

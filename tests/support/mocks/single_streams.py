@@ -12,12 +12,11 @@ async def serve_stream(
     server: SessionServer[Any], stream: trio.abc.Stream, peer: str, listener: ListenerConfig
 ) -> None:
     """Serve one stream to its end, as if it had arrived on that listener. ``peer`` is the client's name in logs."""
-    session = await server._admit(stream, peer, listener, background_nursery=None)
-    if session is None:
-        await trio.aclose_forcefully(stream)
-        return
-
     async with trio.open_nursery() as background_nursery:
-        background_nursery.start_soon(server._close_idle_sessions)
-        await server._run_session(session)
+        session = await server._admit(stream, peer, listener, background_nursery)
+        if session is None:
+            await trio.aclose_forcefully(stream)
+        else:
+            background_nursery.start_soon(server._close_idle_sessions)
+            await server._run_session(session)
         background_nursery.cancel_scope.cancel()
