@@ -178,3 +178,28 @@ def test_uuid_without_hyphens_may_vary_although_all_references_begin_with_a_digi
     first, second, later = (normalize_output(f"request {start}{'7e' * 15}", ports=[]) for start in ("1a", "2b", "c3"))
 
     assert StableLines(first, second).matches(later)
+
+
+@pytest.mark.parametrize(
+    "ids",
+    [
+        pytest.param(("3f9a1c07", "8b20e4d1", "c51d77aa"), id="short hex"),
+        pytest.param(("00f067aa0ba902b7", "4bf92f3577b34da6", "a3ce929d0e0e4736"), id="span id"),
+        pytest.param(("4fzyo82mvyr", "9k1lq0wz3ab", "hxqjwmzkpvu"), id="base 36"),
+        pytest.param(("a1f9c072", "a84be3d1", "7c51d7aa"), id="same first letter"),
+    ],
+)
+def test_line_with_a_random_id_is_not_required_although_all_references_begin_alike(ids):
+    first, second, later = ([f"request {each}", "orders"] for each in ids)
+    stable_lines = StableLines(first, second)
+
+    assert stable_lines.matches(later)
+    assert stable_lines.unstable_count == 1
+    assert stable_lines.difference(later[:1]) == ["missing output: orders"]
+
+
+def test_line_with_a_duration_is_required_and_may_change_its_unit():
+    stable_lines = StableLines(["listed orders in 9ms"], ["listed orders in 12.5ms"])
+
+    assert stable_lines.matches(["listed orders in 1m0.5s"])
+    assert not stable_lines.matches(["listed in 1m0.5s"])

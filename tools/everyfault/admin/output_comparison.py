@@ -21,8 +21,9 @@ _TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
 _EPOCH_MILLISECONDS = r"\b1\d{12}\b"
 _OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
-_TOKEN = re.compile(r"(?P<word>[^\W\d]+)|\d\w*(?:[.,:]\d\w*)*|\*")
+_TOKEN = re.compile(r"[^\W\d]+|\d\w*(?:[.,:]\d\w*)*|\*")
 """Matches a word, a number with its unit, or an asterisk of `normalize_output`."""
+_DIGITS = re.compile(r"[\d.,:*]+")
 
 _Place = tuple[tuple[str, ...], int]
 """Identifies a number across runs: the texts around the numbers of its line, and its position among those numbers."""
@@ -62,15 +63,19 @@ class StableLines:
 
     Lines are equal if they have the same words and equally many numbers. The order of the words and the punctuation
     are ignored, since a set can be printed in the same order in all references by chance.
+
+    A line is required only if the references also agree in the letters of its numbers. Such letters may be a unit, but
+    they may also belong to a random id, which begins with a letter in another run and then counts as a word.
     """
 
     def __init__(self, *references: Sequence[str]) -> None:
         """Learn the stable lines from the normalized outputs of runs without faults."""
         self.references = references
-        first, *others = map(_count_lines, references)
-        self._stable = reduce(and_, others, first)
+        first, *others = (Counter(filter(None, map(_tokenize, lines))) for lines in references)
+        shared = reduce(and_, others, first)
+        self._stable = Counter(map(_drop_units, shared.elements()))
         self.is_empty = not self._stable
-        self.unstable_count = (first - self._stable).total()
+        self.unstable_count = (first - shared).total()
         """The number of lines of the first reference that are not required."""
 
     def matches(self, lines: Sequence[str]) -> bool:
@@ -84,19 +89,24 @@ class StableLines:
         messages = []
         # Of several lines that differ only in numbers, name those that were not printed.
         for line in sorted(self.references[0], key=printed.__contains__):
-            if missing[tokens := _tokenize(line)] > 0:
+            if missing[tokens := _drop_units(_tokenize(line))] > 0:
                 missing[tokens] -= 1
                 messages.append(f"missing output: {shorten_line(hide_secrets(line))}")
         return messages
 
 
 def _tokenize(line: str) -> tuple[str, ...]:
-    """Return the sorted words of a line, with an empty string for each number."""
-    return tuple(sorted(match["word"] or "" for match in _TOKEN.finditer(line)))
+    """Return the sorted words and numbers of a line, with 0 in place of any digits, so that 12.5ms becomes 0ms."""
+    return tuple(sorted(_DIGITS.sub("0", token) for token in _TOKEN.findall(line)))
+
+
+def _drop_units(tokens: tuple[str, ...]) -> tuple[str, ...]:
+    """Replace each number with a plain 0. The tokens stay sorted."""
+    return tuple("0" if token.startswith("0") else token for token in tokens)
 
 
 def _count_lines(lines: Sequence[str]) -> Counter[tuple[str, ...]]:
-    return Counter(filter(None, map(_tokenize, lines)))
+    return Counter(_drop_units(_tokenize(line)) for line in lines)
 
 
 class OutputComparison:
