@@ -42,11 +42,11 @@ class FetchActivity:
         return self.find_fetching(_list_replicas(self.after), node_id) is not None
 
     def is_caught_up(self, replica: Replica) -> bool:
-        """Return whether the replica was recently caught up, and has the log up to the first high watermark."""
+        """Return whether the replica was recently caught up, and has the log that the first description requires."""
         if replica.replica_id == self.after.leader_id:
             return True
-        has_committed_records = replica.log_end_offset >= self.before.high_watermark
-        return has_committed_records and _read_leader_clock(self.after) - replica.last_caught_up_timestamp < RUNNING_MS
+        has_records = replica.log_end_offset >= _find_required_offset(self.before)
+        return has_records and _read_leader_clock(self.after) - replica.last_caught_up_timestamp < RUNNING_MS
 
     def is_lagging(self, node_id: int) -> bool:
         """Return whether the node fetches, but is not caught up."""
@@ -79,6 +79,16 @@ class FetchActivity:
 
 def _list_replicas(quorum: QuorumInfo) -> list[Replica]:
     return [*quorum.voters, *quorum.observers]
+
+
+def _find_required_offset(quorum: QuorumInfo) -> int:
+    """Return the high watermark, or the end of the leader's log if the leader has no high watermark yet.
+
+    A new leader commits nothing until a majority has its first record.
+    """
+    if quorum.high_watermark >= 0:
+        return quorum.high_watermark
+    return max((replica.log_end_offset for replica in _list_replicas(quorum)), default=-1)
 
 
 def _read_leader_clock(quorum: QuorumInfo) -> int:

@@ -4,6 +4,7 @@ The leader describes the quorum at START_MS, and 500 ms later at NOW_MS. A node 
 RUNNING_MS after a fetch. `watch_fetches` waits up to WATCH_S for such a node to fetch again.
 """
 
+from dataclasses import replace
 from unittest.mock import AsyncMock
 
 import pytest
@@ -54,6 +55,13 @@ def test_leader_is_always_caught_up():
 def test_follower_is_caught_up_with_all_committed_records_and_a_short_lag(end_offset, lag_ms, is_caught_up):
     follower = build_replica(FOLLOWER_ID, end_offset=end_offset, caught_up_ms=NOW_MS - lag_ms)
     assert build_activity(follower).is_caught_up(follower) is is_caught_up
+
+
+@pytest.mark.parametrize(("end_offset", "is_caught_up"), [(HIGH_WATERMARK, True), (HIGH_WATERMARK - 1, False)])
+def test_follower_needs_the_whole_log_of_a_leader_without_a_high_watermark(end_offset, is_caught_up):
+    follower = build_replica(FOLLOWER_ID, end_offset=end_offset)
+    before = replace(build_quorum(now_ms=START_MS), high_watermark=-1)
+    assert FetchActivity(before, build_quorum(follower)).is_caught_up(follower) is is_caught_up
 
 
 @pytest.mark.parametrize(

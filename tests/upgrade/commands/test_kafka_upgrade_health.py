@@ -182,3 +182,14 @@ def test_a_nearly_full_volume_is_only_a_warning_of_the_plan(cluster):
     assert run_json(f"health -C {cluster.bootstrap} --node-id 2 --wait 30").code == PASSED
     warnings = run_json(f"plan -C {cluster.bootstrap} --restart-all").report["warnings"]
     assert any("Broker 2 is nearly full" in warning for warning in warnings)
+
+
+@pytest.mark.parametrize("gate", ["health", "ok-to-stop --node-id 3"])
+def test_gate_blocks_until_a_new_leader_has_committed_a_record(cluster, gate):
+    line = f"{gate} -C {cluster.bootstrap}"
+    cluster.hold_commits()
+    cluster.elect(2)
+    assert run_json(line).code == BLOCKED
+
+    cluster.release_commits()
+    assert run_json(line).code == PASSED
