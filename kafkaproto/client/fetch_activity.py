@@ -42,7 +42,10 @@ class FetchActivity:
         return self.find_fetching(_list_replicas(self.after), node_id) is not None
 
     def is_caught_up(self, replica: Replica) -> bool:
-        """Return whether the replica was recently caught up, and has the log that the first description requires."""
+        """Return whether the replica was recently caught up, and has the records up to the first high watermark.
+
+        If the first description has no high watermark, the replica needs the leader's whole log of that time.
+        """
         if replica.replica_id == self.after.leader_id:
             return True
         has_records = replica.log_end_offset >= _find_required_offset(self.before)
