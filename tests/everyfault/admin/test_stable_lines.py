@@ -183,10 +183,9 @@ def test_uuid_without_hyphens_may_vary_although_all_references_begin_with_a_digi
 @pytest.mark.parametrize(
     "ids",
     [
-        pytest.param(("3f9a1c07", "8b20e4d1", "c51d77aa"), id="short hex"),
-        pytest.param(("00f067aa0ba902b7", "4bf92f3577b34da6", "a3ce929d0e0e4736"), id="span id"),
+        pytest.param(("3f9a", "8b20", "c51d"), id="four hex digits"),
         pytest.param(("4fzyo82mvyr", "9k1lq0wz3ab", "hxqjwmzkpvu"), id="base 36"),
-        pytest.param(("a1f9c072", "a84be3d1", "7c51d7aa"), id="same first letter"),
+        pytest.param(("id_1f9c072", "id_84be3d1", "id_c51d7aa"), id="prefix"),
     ],
 )
 def test_line_with_a_random_id_is_not_required_although_all_references_begin_alike(ids):
@@ -198,8 +197,20 @@ def test_line_with_a_random_id_is_not_required_although_all_references_begin_ali
     assert stable_lines.difference(later[:1]) == ["missing output: orders"]
 
 
-def test_line_with_a_duration_is_required_and_may_change_its_unit():
-    stable_lines = StableLines(["listed orders in 9ms"], ["listed orders in 12.5ms"])
+@pytest.mark.parametrize(
+    "numbers",
+    [
+        pytest.param(("950µs", "1.2ms", "1m0.5s"), id="duration"),
+        pytest.param(("99999.5", "100000.25", "7.123456"), id="fraction"),
+        pytest.param(("980B", "1.1KiB", "2MB"), id="size"),
+        pytest.param(("3f9a1c07", "8b20e4d1", "c51d77aa"), id="hex id"),
+        pytest.param(("a3ce929d0e0e4736", "00f067aa0ba902b7", "fbf92f3577b34da6"), id="span id"),
+        pytest.param(("0xc00012a0b0", "0xc0001f4e28", "0xc000098d10"), id="pointer"),
+    ],
+)
+def test_line_is_required_although_the_form_of_its_number_varies(numbers):
+    first, second, later = ([f"orders {number}"] for number in numbers)
+    stable_lines = StableLines(first, second)
 
-    assert stable_lines.matches(["listed orders in 1m0.5s"])
-    assert not stable_lines.matches(["listed in 1m0.5s"])
+    assert stable_lines.matches(later)
+    assert not stable_lines.matches([])

@@ -21,9 +21,11 @@ _TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
 _EPOCH_MILLISECONDS = r"\b1\d{12}\b"
 _OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
+_HEX_ID = re.compile(r"(?<![\w.])(?=\d*[a-f])[0-9a-f]{6,}\b")
 _TOKEN = re.compile(r"[^\W\d]+|\d\w*(?:[.,:]\d\w*)*|\*")
-"""Matches a word, a number with its unit, or an asterisk of `normalize_output`."""
-_DIGITS = re.compile(r"[\d.,:*]+")
+"""Matches a word, a number with its unit, or an asterisk in place of a varying value."""
+_PLAIN_NUMBER = re.compile(r"0x\w+|[\d.,:]+(?:[^\W\da-f]\w{0,2})?|\*")
+"""Matches a token that counts as a number in every run, such as ``0x1f``, ``12ms`` or an asterisk."""
 
 _Place = tuple[tuple[str, ...], int]
 """Identifies a number across runs: the texts around the numbers of its line, and its position among those numbers."""
@@ -64,8 +66,8 @@ class StableLines:
     Lines are equal if they have the same words and equally many numbers. The order of the words and the punctuation
     are ignored, since a set can be printed in the same order in all references by chance.
 
-    A line is required only if the references also agree in the letters of its numbers. Such letters may be a unit, but
-    they may also belong to a random id, which begins with a letter in another run and then counts as a word.
+    A hex id counts as a number. So does any other id that begins with a digit, such as ``4fzyo82mvyr``, but in another
+    run it may begin with a letter. So its line is required only if the references agree in the id's letters.
     """
 
     def __init__(self, *references: Sequence[str]) -> None:
@@ -73,7 +75,7 @@ class StableLines:
         self.references = references
         first, *others = (Counter(filter(None, map(_tokenize, lines))) for lines in references)
         shared = reduce(and_, others, first)
-        self._stable = Counter(map(_drop_units, shared.elements()))
+        self._stable = Counter(map(_reduce_numbers, shared.elements()))
         self.is_empty = not self._stable
         self.unstable_count = (first - shared).total()
         """The number of lines of the first reference that are not required."""
@@ -89,24 +91,25 @@ class StableLines:
         messages = []
         # Of several lines that differ only in numbers, name those that were not printed.
         for line in sorted(self.references[0], key=printed.__contains__):
-            if missing[tokens := _drop_units(_tokenize(line))] > 0:
+            if missing[tokens := _reduce_numbers(_tokenize(line))] > 0:
                 missing[tokens] -= 1
                 messages.append(f"missing output: {shorten_line(hide_secrets(line))}")
         return messages
 
 
 def _tokenize(line: str) -> tuple[str, ...]:
-    """Return the sorted words and numbers of a line, with 0 in place of any digits, so that 12.5ms becomes 0ms."""
-    return tuple(sorted(_DIGITS.sub("0", token) for token in _TOKEN.findall(line)))
+    """Return the sorted tokens of a line, with 0 for a plain number, and for the digits in any other token."""
+    tokens = _TOKEN.findall(_HEX_ID.sub("*", line))
+    return tuple(sorted("0" if _PLAIN_NUMBER.fullmatch(token) else _NUMBER.sub("0", token) for token in tokens))
 
 
-def _drop_units(tokens: tuple[str, ...]) -> tuple[str, ...]:
-    """Replace each number with a plain 0. The tokens stay sorted."""
+def _reduce_numbers(tokens: tuple[str, ...]) -> tuple[str, ...]:
+    """Replace each token that begins with a digit with a plain 0. The tokens stay sorted."""
     return tuple("0" if token.startswith("0") else token for token in tokens)
 
 
 def _count_lines(lines: Sequence[str]) -> Counter[tuple[str, ...]]:
-    return Counter(_drop_units(_tokenize(line)) for line in lines)
+    return Counter(_reduce_numbers(_tokenize(line)) for line in lines)
 
 
 class OutputComparison:
