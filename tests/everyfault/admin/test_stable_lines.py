@@ -204,6 +204,7 @@ def test_line_with_a_random_id_is_not_required_although_all_references_begin_ali
         pytest.param(("99999.5", "100000.25", "7.123456"), id="fraction"),
         pytest.param(("980B", "1.1KiB", "2MB"), id="size"),
         pytest.param(("3f9a1c07", "8b20e4d1", "c51d77aa"), id="hex id"),
+        pytest.param(("3F9A1C07", "8B20E4D1", "C51D77AA"), id="hex id in capitals"),
         pytest.param(("a3ce929d0e0e4736", "00f067aa0ba902b7", "fbf92f3577b34da6"), id="span id"),
         pytest.param(("0xc00012a0b0", "0xc0001f4e28", "0xc000098d10"), id="pointer"),
     ],

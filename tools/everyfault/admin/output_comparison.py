@@ -21,7 +21,7 @@ _TIME_OF_DAY = r"(?<!\d)\d\d:\d\d:\d\d(?:[.,]\d+)?"
 _EPOCH_MILLISECONDS = r"\b1\d{12}\b"
 _OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
-_HEX_ID = re.compile(r"(?<![\w.])(?=\d*[a-f])[0-9a-f]{6,}\b")
+_HEX_ID = re.compile(r"(?<![\w.])(?=\d*[a-f])[0-9a-f]{6,}\b", re.IGNORECASE)
 _TOKEN = re.compile(r"[^\W\d]+|\d\w*(?:[.,:]\d\w*)*|\*")
 """Matches a word, a number with its unit, or an asterisk in place of a varying value."""
 _PLAIN_NUMBER = re.compile(r"0x\w+|[\d.,:]+(?:[^\W\da-f]\w{0,2})?|\*")
@@ -66,8 +66,9 @@ class StableLines:
     Lines are equal if they have the same words and equally many numbers. The order of the words and the punctuation
     are ignored, since a set can be printed in the same order in all references by chance.
 
-    A hex id counts as a number. So does any other id that begins with a digit, such as ``4fzyo82mvyr``, but in another
-    run it may begin with a letter. So its line is required only if the references agree in the id's letters.
+    A separate word of six or more hex digits counts as a number. So does any other id that begins with a digit, such as
+    ``4fzyo82mvyr``. Such an id may begin with a letter in another run, so its line is required only if the references
+    agree in the id's letters.
     """
 
     def __init__(self, *references: Sequence[str]) -> None:
