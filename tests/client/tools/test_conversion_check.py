@@ -24,6 +24,8 @@ def running_quorum(**options):
         if mock.real_nodes and not options:
             # Kafka rejects the level until each voter has reported to the leader.
             mock.wait_for(lambda: upgrade(mock, f"{FEATURE} --dry-run").code == 0)
+            # The tests must not take these dry runs for their own requests.
+            mock.clear()
         yield mock
 
 
