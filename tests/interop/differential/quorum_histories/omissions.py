@@ -21,6 +21,9 @@ def is_omitted(missing: MissingKind, moment: Moment) -> bool:
     if missing.position == Position.STARTING_CONTROLLER and missing.kind in _KINDS_BEFORE_CATCHING_UP:
         # A mock node that finds or restores a leader has its metadata before it handles a request.
         return moment.mock_leader_id is not None
+    if missing == MissingKind(Position.RESUMING_CONTROLLER, NO_CONTROLLER_ID):
+        # A mock node knows the leader as soon as it resumes. A real one first finds that its fetch timeout has passed.
+        return moment.mock_leader_id is not None
     if missing.kind == NO_CONTROLLER_ID and _has_restored_majority(moment):
         # The mock elects a node at once if its start restores the majority.
         return True
@@ -28,8 +31,7 @@ def is_omitted(missing: MissingKind, moment: Moment) -> bool:
         # A mock broker finds a new leader at once. A real one may be too late for its session, and be fenced.
         return moment.has_waited_for_election(moment.step_number)
     # A new leader of the mock commits the start of its epoch at once, and the former leader learns of it at once.
-    may_have_led = missing.position in (Position.LEADER, Position.RESUMING_CONTROLLER)
-    is_of_election = missing.kind == NO_HIGH_WATERMARK or (may_have_led and missing.kind == NO_CONTROLLER_ID)
+    is_of_election = missing.kind == NO_HIGH_WATERMARK or missing == MissingKind(Position.LEADER, NO_CONTROLLER_ID)
     if _has_stopped_leader(moment):
         # The mock's leader ends as it resigns. A real one still responds, and may vote for a successor.
         return is_of_election or missing == MissingKind(Position.LEADER, NOT_LEADER)
