@@ -10,6 +10,7 @@ from mockcontroller import running_cluster
 from tests.interop.differential.quorum_histories import cluster
 from tests.interop.differential.quorum_histories.comparison import (
     REGISTRATIONS,
+    VOTERS,
     MissingKind,
     Position,
     StateDifference,
@@ -108,6 +109,16 @@ def test_responses_may_differ_only_in_a_race(first_step, node_id, subject, kafka
     (difference,) = compare_responses({2: {"errorCode": kafka_error}}, {2: {"errorCode": mock_error}})
 
     assert (find_race(difference, moment) is not None) == is_race
+
+
+@pytest.mark.parametrize("kafka_error", [ErrorCode.REQUEST_TIMED_OUT, ErrorCode.VOTER_NOT_FOUND])
+def test_voter_change_may_only_time_out_after_an_election(kafka_error):
+    moment = build_moment(KILL_LEADER, Step(Action.REMOVE_VOTER, BROKER_ID, 1), kafka_error)
+    (response,) = compare_responses({2: {"errorCode": kafka_error}}, {2: {"errorCode": ErrorCode.NONE}})
+    voters = StateDifference(VOTERS, None, kafka=[1, 2, 3], mock=[2, 3])
+
+    for difference in (response, voters):
+        assert (find_race(difference, moment) is not None) == (kafka_error == ErrorCode.REQUEST_TIMED_OUT)
 
 
 @pytest.mark.parametrize(("first_step", "is_race"), [(PAUSE_FOLLOWER, True), (KILL_FOLLOWER, False)])

@@ -12,6 +12,7 @@ from tests.support.differential.responses import Response, is_closed, normalize
 
 NO_RESPONSE = "no response"
 CONTROLLER_ID = "controller id"
+VOTERS = "voters"
 REGISTRATIONS = "registrations"
 FEATURES = "features"
 
@@ -122,7 +123,7 @@ def _list_aspects(state: State) -> dict[tuple[str, int | None], object]:
         ("leader", None): state.leader_id,
     }
     if state.leadership is not None:
-        aspects["voters", None] = state.leadership.voters
+        aspects[VOTERS, None] = state.leadership.voters
         aspects["observers", None] = state.leadership.observers
     for node_id, node in state.nodes.items():
         aspects["reachability", node_id] = node.reachability

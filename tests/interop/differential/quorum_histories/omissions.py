@@ -29,7 +29,12 @@ def is_omitted(missing: MissingKind, moment: Moment) -> bool:
         return True
     if missing == MissingKind(Position.BROKER, NO_CONTROLLER_ID):
         # A mock broker finds a new leader at once. A real one may be too late for its session, and be fenced.
-        return moment.has_waited_for_election(moment.step_number)
+        # Its session may also expire in the step after the election.
+        return moment.has_waited_for_election(max(moment.step_number - 1, 1))
+    if missing.kind == name_error("DescribeCluster", ErrorCode.UNKNOWN_SERVER_ERROR):
+        # A mock node ends at once. A real one may fail a request while it shuts down.
+        steps = [*moment.list_unsettled_steps_before(moment.step_number), moment.get_step(moment.step_number)]
+        return any(step.action == Action.STOP for step in steps)
     # A new leader of the mock commits the start of its epoch at once, and the former leader learns of it at once.
     is_of_election = missing.kind == NO_HIGH_WATERMARK or missing == MissingKind(Position.LEADER, NO_CONTROLLER_ID)
     if _has_stopped_leader(moment):

@@ -12,6 +12,7 @@ from kafkaproto.protocol.error_codes import ErrorCode
 from tests.interop.differential.quorum_histories.comparison import (
     FEATURES,
     REGISTRATIONS,
+    VOTERS,
     Difference,
     MissingKind,
     ResponseDifference,
@@ -133,6 +134,21 @@ def response_depends_on_the_winner(difference: Difference, moment: Moment) -> bo
     return len(winner_ids) == 2 and step.subject in winner_ids
 
 
+def new_leader_rejects_a_voter_change(difference: Difference, moment: Moment) -> bool:
+    """A voter change that waits for an election may reach the winner before it has a high watermark, and time out."""
+    responses = moment.transcript.outcomes[moment.step_number - 1].responses
+    rejected_numbers = [
+        number
+        for number, response in responses.items()
+        if moment.get_step(number).action in _VOTER_CHANGES
+        and _get_error(response) == ErrorCode.REQUEST_TIMED_OUT
+        and moment.has_waited_for_election(number)
+    ]
+    if isinstance(difference, ResponseDifference):
+        return difference.step_number in rejected_numbers
+    return isinstance(difference, StateDifference) and difference.aspect == VOTERS and bool(rejected_numbers)
+
+
 def pause_leaves_a_write_in_doubt(difference: Difference, moment: Moment) -> bool:
     """A node that is paused during a write may still append it when it resumes. The next leader decides its fate."""
     if not isinstance(difference, StateDifference):
@@ -171,6 +187,7 @@ RACES: tuple[Callable[[Difference, Moment], bool], ...] = (
     deposed_leader_rejects,
     broker_keeps_a_deposed_leader,
     response_depends_on_the_winner,
+    new_leader_rejects_a_voter_change,
     pause_leaves_a_write_in_doubt,
     busy_machine_causes_an_election,
 )

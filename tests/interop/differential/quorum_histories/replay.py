@@ -14,6 +14,7 @@ from tests.interop.differential.quorum_histories.cluster import running_quorum
 from tests.interop.differential.quorum_histories.comparison import (
     FEATURES,
     REGISTRATIONS,
+    VOTERS,
     Difference,
     MissingKind,
     Position,
@@ -36,7 +37,7 @@ FETCH_TIMEOUTS_MS = (40, 400, 2000)
 On a busy machine, a short one can expire between two steps. A watcher may also miss the shortened elections.
 """
 
-_LASTING_ASPECTS = {"leader", "voters", REGISTRATIONS, FEATURES}
+_LASTING_ASPECTS = {"leader", VOTERS, REGISTRATIONS, FEATURES}
 """Once one of these differs, later steps would only repeat the difference."""
 
 _LEADER_IS_NO_VOTER = "Kafka's leader is not a voter, a defect whose effects the mock omits (docs/reference/limits.md)"
