@@ -6,6 +6,8 @@ from tests.compatibility.record import RECORDERS, record
 from tests.compatibility.recordings import find_differences, load_recordings
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @pytest.mark.parametrize("kind", sorted(RECORDERS))
 @pytest.mark.usefixtures("short_guard_waits")
 def test_results_match_the_recordings(kind):

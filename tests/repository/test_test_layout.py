@@ -3,6 +3,8 @@
 import ast
 import re
 
+import pytest
+
 from tests.support.paths import ROOT
 
 TESTS = ROOT / "tests"
@@ -20,6 +22,8 @@ def list_imported_names(path):
     return names
 
 
+@pytest.mark.core
+@pytest.mark.extended
 def test_no_module_imports_a_test_module():
     importers = []
     for path in TESTS.rglob("*.py"):

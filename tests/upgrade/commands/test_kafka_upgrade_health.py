@@ -60,6 +60,8 @@ def imitate_later_release(cluster):
     rewrite_log(cluster, b"\x0c\x00\x11metadata.version", b"\x0c\x09\x11metadata.version")
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @pytest.mark.parametrize("imitate", [imitate_vendor, imitate_later_release])
 def test_gates_judge_a_cluster_that_cannot_be_planned_for(cluster, imitate):
     imitate(cluster)
@@ -184,6 +186,8 @@ def test_a_nearly_full_volume_is_only_a_warning_of_the_plan(cluster):
     assert any("Broker 2 is nearly full" in warning for warning in warnings)
 
 
+@pytest.mark.core
+@pytest.mark.extended
 @pytest.mark.parametrize("gate", ["health", "ok-to-stop --node-id 3"])
 def test_gate_blocks_until_a_new_leader_has_committed_a_record(cluster, gate):
     line = f"{gate} -C {cluster.bootstrap}"

@@ -123,6 +123,8 @@ def test_plan_announces_exactly_the_stops_that_lose_the_majority(seed):
         assert cluster.announced_losses == cluster.losses, cluster
 
 
+@pytest.mark.core
+@pytest.mark.extended
 def test_plan_keeps_the_majority_if_any_order_does(seed):
     clusters = [cluster for cluster in plan_random_clusters(seed) if cluster.loss_is_avoidable]
 
