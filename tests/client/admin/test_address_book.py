@@ -37,7 +37,6 @@ def build_quorum(*listeners):
     )
 
 
-@pytest.mark.extended
 def test_leader_is_initially_unknown():
     assert make_book(FORWARD).leader_id == UNKNOWN_LEADER_ID
 

@@ -35,7 +35,6 @@ from tests.support.client.scripted_cluster import (
 )
 
 
-@pytest.mark.extended
 async def test_registered_controller_is_the_last_resort_after_all_seeds_have_failed_twice(cluster):
     """A single failure may be no more than a dropped connection."""
     discovery = cluster.make_discovery(LEADER)
