@@ -5,7 +5,7 @@ from __future__ import annotations
 from kafkaproto.protocol.error_codes import ErrorCode
 from tests.interop.differential.quorum_histories.comparison import MissingKind, Position
 from tests.interop.differential.quorum_histories.races import Moment
-from tests.interop.differential.quorum_histories.steps import Action
+from tests.interop.differential.quorum_histories.steps import BROKER_IDS, Action
 from tests.interop.differential.quorum_histories.watcher import (
     NO_CONTROLLER_ID,
     NO_HIGH_WATERMARK,
@@ -14,6 +14,7 @@ from tests.interop.differential.quorum_histories.watcher import (
 )
 
 _KINDS_BEFORE_CATCHING_UP = (name_error("DescribeCluster", ErrorCode.UNSUPPORTED_VERSION), NO_CONTROLLER_ID, NOT_LEADER)
+_UNKNOWN_ERROR = name_error("DescribeCluster", ErrorCode.UNKNOWN_SERVER_ERROR)
 
 
 def is_omitted(missing: MissingKind, moment: Moment) -> bool:
@@ -22,7 +23,7 @@ def is_omitted(missing: MissingKind, moment: Moment) -> bool:
         # A mock node that finds or restores a leader has its metadata before it handles a request.
         return moment.mock_leader_id is not None
     if missing == MissingKind(Position.RESUMING_CONTROLLER, NO_CONTROLLER_ID):
-        # A mock node knows the leader as soon as it resumes. A real one first finds that its fetch timeout has passed.
+        # A mock node knows the leader as soon as it resumes. A real one may first have to look for it.
         return moment.mock_leader_id is not None
     if missing.kind == NO_CONTROLLER_ID and _has_restored_majority(moment):
         # The mock elects a node at once if its start restores the majority.
@@ -31,10 +32,9 @@ def is_omitted(missing: MissingKind, moment: Moment) -> bool:
         # A mock broker finds a new leader at once. A real one may be too late for its session, and be fenced.
         # Its session may also expire in the step after the election.
         return moment.has_waited_for_election(max(moment.step_number - 1, 1))
-    if missing.kind == name_error("DescribeCluster", ErrorCode.UNKNOWN_SERVER_ERROR):
-        # A mock node ends at once. A real one may fail a request while it shuts down.
-        steps = [*moment.list_unsettled_steps_before(moment.step_number), moment.get_step(moment.step_number)]
-        return any(step.action == Action.STOP for step in steps)
+    if missing.kind == _UNKNOWN_ERROR and missing.position in (Position.LEADER, Position.CONTROLLER):
+        # A mock controller ends at once. A real one may fail a request while it shuts down.
+        return bool(_list_stopped_ids(moment).difference(BROKER_IDS))
     # A new leader of the mock commits the start of its epoch at once, and the former leader learns of it at once.
     is_of_election = missing.kind == NO_HIGH_WATERMARK or missing == MissingKind(Position.LEADER, NO_CONTROLLER_ID)
     if _has_stopped_leader(moment):
@@ -50,7 +50,10 @@ def _has_restored_majority(moment: Moment) -> bool:
 
 
 def _has_stopped_leader(moment: Moment) -> bool:
-    number = moment.step_number
-    leader_id = moment.list_states_before(number)[0].leader_id
-    steps = [*moment.list_unsettled_steps_before(number), moment.get_step(number)]
-    return any(step.action == Action.STOP and step.node == leader_id for step in steps)
+    return moment.list_states_before(moment.step_number)[0].leader_id in _list_stopped_ids(moment)
+
+
+def _list_stopped_ids(moment: Moment) -> set[int]:
+    """Return the nodes that were stopped since the last settled state."""
+    steps = [*moment.list_unsettled_steps_before(moment.step_number), moment.get_step(moment.step_number)]
+    return {step.node for step in steps if step.action == Action.STOP}
