@@ -22,6 +22,7 @@ _EPOCH_MILLISECONDS = r"\b1\d{12}\b"
 _OBJECT_ADDRESS = r"(?<= at )0x[0-9a-f]+"
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
 _HEX_ID = re.compile(r"(?<![\w.])(?=\d*[a-f])[0-9a-f]{6,}\b", re.IGNORECASE)
+"""Matches an id such as ``c51d77aa``. It has a letter and follows no dot, so that no decimal is split."""
 _TOKEN = re.compile(r"[^\W\d]+|\d\w*(?:[.,:]\d\w*)*|\*")
 """Matches a word, a number with its unit, or an asterisk in place of a varying value."""
 _PLAIN_NUMBER = re.compile(r"0x\w+|[\d.,:]+(?:[^\W\da-f]\w{0,2})?|\*")
@@ -76,7 +77,7 @@ class StableLines:
         self.references = references
         first, *others = (Counter(filter(None, map(_tokenize, lines))) for lines in references)
         shared = reduce(and_, others, first)
-        self._stable = Counter(map(_reduce_numbers, shared.elements()))
+        self._stable = Counter(map(_mask_ids, shared.elements()))
         self.is_empty = not self._stable
         self.unstable_count = (first - shared).total()
         """The number of lines of the first reference that are not required."""
@@ -92,25 +93,25 @@ class StableLines:
         messages = []
         # Of several lines that differ only in numbers, name those that were not printed.
         for line in sorted(self.references[0], key=printed.__contains__):
-            if missing[tokens := _reduce_numbers(_tokenize(line))] > 0:
+            if missing[tokens := _mask_ids(_tokenize(line))] > 0:
                 missing[tokens] -= 1
                 messages.append(f"missing output: {shorten_line(hide_secrets(line))}")
         return messages
 
 
 def _tokenize(line: str) -> tuple[str, ...]:
-    """Return the sorted tokens of a line, with 0 for a plain number, and for the digits in any other token."""
+    """Return the sorted tokens of a line. A plain number becomes 0, and an id such as ``4fz82m`` becomes ``0fz0m``."""
     tokens = _TOKEN.findall(_HEX_ID.sub("*", line))
     return tuple(sorted("0" if _PLAIN_NUMBER.fullmatch(token) else _NUMBER.sub("0", token) for token in tokens))
 
 
-def _reduce_numbers(tokens: tuple[str, ...]) -> tuple[str, ...]:
-    """Replace each token that begins with a digit with a plain 0. The tokens stay sorted."""
+def _mask_ids(tokens: tuple[str, ...]) -> tuple[str, ...]:
+    """Make each id that begins with a digit equal to a plain number. The tokens stay sorted."""
     return tuple("0" if token.startswith("0") else token for token in tokens)
 
 
 def _count_lines(lines: Sequence[str]) -> Counter[tuple[str, ...]]:
-    return Counter(_reduce_numbers(_tokenize(line)) for line in lines)
+    return Counter(_mask_ids(_tokenize(line)) for line in lines)
 
 
 class OutputComparison:
